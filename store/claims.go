@@ -96,10 +96,13 @@ func (t *tx) claimOf(r *row) inspection.Claim {
 func (s *Store) Claims(ctx context.Context, node string) (claims []inspection.Claim, err error) {
 	err = s.snapshot(ctx, s.own, func(q querier) error {
 		rs, err := readResults(ctx, q, "SELECT "+resultColumns+" FROM claims c CROSS JOIN results r ON r.n = c.result WHERE c.node = ?1 AND r.keeper = '' ORDER BY c.result LIMIT 1000", node)
+		if err != nil {
+			return err
+		}
 		for _, r := range rs {
 			claims = append(claims, inspection.Claim{Key: r.Frame.Key, Node: s.cfg.Node, Whole: !r.stub, Tried: r.tried})
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: claims: %w", err)
@@ -196,16 +199,8 @@ func (s *Store) Owed(ctx context.Context, node string) (owed []inspection.Result
 			return err
 		}
 		for _, r := range rs {
-			rows, err := q.QueryContext(ctx, "SELECT node FROM claims WHERE result = ?1 ORDER BY node", r.n)
+			r.Frame.Tried, err = readAll(ctx, q, scanValue[string], "SELECT node FROM claims WHERE result = ?1 ORDER BY node", r.n)
 			if err != nil {
-				return err
-			}
-			var name string
-			if err := each(rows, func() error {
-				err := rows.Scan(&name)
-				r.Frame.Tried = append(r.Frame.Tried, name)
-				return err
-			}); err != nil {
 				return err
 			}
 			owed = append(owed, r.Result)

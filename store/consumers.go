@@ -88,15 +88,12 @@ func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []S
 		if err := one(rows, &n); err != nil || n == 0 {
 			return err
 		}
-		if rows, err = q.QueryContext(ctx, "SELECT part, revision, error, at FROM set_aside WHERE consumer = ?1 ORDER BY at DESC LIMIT ?2", consumer, maxSetAside); err != nil {
-			return err
-		}
-		return each(rows, func() error {
+		latest, err = readAll(ctx, q, func(rows *sql.Rows) (SetAside, error) {
 			a := SetAside{Consumer: consumer}
 			err := rows.Scan(&a.Part, &a.Revision, &a.Error, timeColumn{&a.At})
-			latest = append(latest, a)
-			return err
-		})
+			return a, err
+		}, "SELECT part, revision, error, at FROM set_aside WHERE consumer = ?1 ORDER BY at DESC LIMIT ?2", consumer, maxSetAside)
+		return err
 	})
 	if err != nil {
 		return 0, nil, fmt.Errorf("store: what %s refused: %w", consumer, err)

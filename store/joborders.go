@@ -43,7 +43,9 @@ func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (order
 		return each(rows, func() error {
 			var o inspection.JobOrder
 			err := rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected)
-			orders = append(orders, o)
+			if err == nil {
+				orders = append(orders, o)
+			}
 			return err
 		})
 	})

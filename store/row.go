@@ -133,19 +133,37 @@ func each(rows *sql.Rows, fn func() error) (err error) {
 	return rows.Err()
 }
 
-// readResults runs a query over resultColumns and returns its rows without what belongs to them.
-func readResults(ctx context.Context, q querier, query string, args ...any) ([]*row, error) {
+// readAll runs a query and scans each of its rows. It returns all rows or, with an error, none: a scan fails whenever
+// the caller's context ends, and half a list must not reach anybody.
+func readAll[T any](ctx context.Context, q querier, scan func(*sql.Rows) (T, error), query string, args ...any) ([]T, error) {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
 		return nil, err
 	}
-	var out []*row
-	err = each(rows, func() error {
-		r, err := scanResult(rows)
-		out = append(out, r)
-		return err
-	})
-	return out, err
+	defer rows.Close()
+	var all []T
+	for rows.Next() {
+		v, err := scan(rows)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, v)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// scanValue scans a row of one column.
+func scanValue[T any](rows *sql.Rows) (v T, err error) {
+	err = rows.Scan(&v)
+	return v, err
+}
+
+// readResults runs a query over resultColumns and returns its rows without what belongs to them.
+func readResults(ctx context.Context, q querier, query string, args ...any) ([]*row, error) {
+	return readAll(ctx, q, scanResult, query, args...)
 }
 
 // depth says how much of a judgement is read.

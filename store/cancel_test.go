@@ -1,0 +1,92 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// listReaders fills a store with watchPage parts and returns its readers of many rows. Each says how many it got.
+func listReaders(t *testing.T) (*Store, map[string]func(context.Context) (int, error)) {
+	t.Helper()
+	s := openReaders(t, Config{QueryTime: time.Hour})
+	var entries []inspection.Entry
+	for i := range uint64(watchPage) {
+		e := seenEntry(seenKey(1, i+1))
+		e.Frame.Serial = fmt.Sprint("SN", i)
+		entries = append(entries, e)
+	}
+	if err := s.Commit(t.Context(), entries); err != nil {
+		t.Fatal(err)
+	}
+	return s, map[string]func(context.Context) (int, error){
+		"PartsAfter": func(ctx context.Context) (int, error) {
+			page, err := s.PartsAfter(ctx, inspection.PartChanges{After: "0"}, inspection.PartQuery{Limit: watchPage})
+			return len(page.Parts), err
+		},
+		"ListParts": func(ctx context.Context) (int, error) {
+			page, err := s.ListParts(ctx, inspection.PartQuery{Limit: watchPage})
+			return len(page.Parts), err
+		},
+		"List": func(ctx context.Context) (int, error) {
+			page, err := s.List(ctx, inspection.Query{Limit: watchPage})
+			return len(page.Results), err
+		},
+		"Watch": func(ctx context.Context) (n int, err error) {
+			enough := errors.New("enough")
+			err = s.Watch(ctx, "0", inspection.Query{}, func(inspection.Result, string) error {
+				if n++; n == watchPage {
+					return enough
+				}
+				return nil
+			})
+			if errors.Is(err, enough) {
+				err = nil
+			}
+			return n, err
+		},
+	}
+}
+
+func TestAReaderCancelledInTheMiddleReturnsAllOrNothing(t *testing.T) {
+	_, readers := listReaders(t)
+	for name, read := range readers {
+		began := time.Now()
+		if n, err := read(t.Context()); n != watchPage || err != nil {
+			t.Fatalf("%s: got %d rows, %v", name, n, err)
+		}
+		const steps = 60 // spread over the time of a whole read on this machine
+		step := time.Since(began) / steps
+		for i := range time.Duration(steps) {
+			ctx, cancel := context.WithTimeout(t.Context(), i*step)
+			n, err := read(ctx)
+			cancel()
+			if err == nil && n != watchPage || err != nil && (n != 0 || !errors.Is(err, context.DeadlineExceeded)) {
+				t.Fatalf("%s: got %d rows, %v; want all, or none with the context's error", name, n, err)
+			}
+		}
+		if n, err := read(t.Context()); n != watchPage || err != nil {
+			t.Errorf("%s after the cancelled reads: got %d rows, %v", name, n, err)
+		}
+	}
+}
+
+func TestARowThatCannotBeScannedIsAnError(t *testing.T) {
+	s, readers := listReaders(t)
+	if err := s.w.transact(t.Context(), func(t *tx) error {
+		_, parts := t.exec("UPDATE parts SET views = '{}' WHERE n = (SELECT max(n) FROM parts)")
+		_, results := t.exec("UPDATE results SET image_format = 'unknown word' WHERE n = (SELECT max(n) FROM results)")
+		return errors.Join(parts, results)
+	}); err != nil {
+		t.Fatal(err)
+	}
+	for name, read := range readers {
+		if n, err := read(t.Context()); n != 0 || err == nil {
+			t.Errorf("%s: got %d rows, %v; want none and an error", name, n, err)
+		}
+	}
+}
