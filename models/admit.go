@@ -16,15 +16,15 @@ import (
 // while it checks and loads it.
 const MaxGraph = 1 << 30
 
-// What ONNX Runtime 1.24 loads: the newest version of the file format, and of each domain that has operators of its own.
+// What ONNX Runtime 1.31 loads: the newest version of the file format, and of each domain that has operators of its own.
 const maxIR = 13
 
-var maxOpset = map[string]int64{"": 25, "ai.onnx.ml": 5, "com.microsoft": 1}
+var maxOpset = map[string]int64{"": 26, "ai.onnx.ml": 5, "com.microsoft": 1}
 
 //go:embed operators.txt
 var operatorsText string
 
-// standard are the operators of the domains ai.onnx and ai.onnx.ml that ONNX Runtime 1.24 has, by onnx.Operator.String.
+// standard are the operators of the domains ai.onnx and ai.onnx.ml that ONNX Runtime 1.31 has, by onnx.Operator.String.
 var standard = func() map[string]bool {
 	out := map[string]bool{}
 	for line := range strings.Lines(operatorsText) {
@@ -38,16 +38,19 @@ var standard = func() map[string]bool {
 	return out
 }()
 
-// contrib are the operators of the domain com.microsoft that ONNX Runtime 1.24 has for the CPU.
+// contrib are the operators of the domain com.microsoft that ONNX Runtime 1.31 has for the CPU.
 var contrib = strings.Fields(`
-	Attention AttnLSTM BeamSearch BiasGelu BifurcationDetector CDist ConvTransposeWithDynamicPads CropAndResize
-	DecoderMaskedMultiHeadAttention DequantizeLinear DynamicQuantizeLSTM DynamicQuantizeMatMul DynamicTimeWarping
-	EmbedLayerNormalization ExpandDims FastGelu FusedConv FusedGemm FusedMatMul GatherBlockQuantized GatherND Gelu GreedySearch
-	GridSample GroupQueryAttention Inverse MatMulBnb4 MatMulFpQ4 MatMulInteger16 MatMulIntegerToFloat MatMulNBits MaxpoolWithMask
-	MoE MultiHeadAttention MurmurHash3 NGramRepeatBlock NhwcMaxPool Pad QAttention QEmbedLayerNormalization QGemm QLinearAdd
-	QLinearAveragePool QLinearConcat QLinearConv QLinearGlobalAveragePool QLinearLeakyRelu QLinearMul QLinearSigmoid
-	QLinearSoftmax QLinearWhere QMoE QuantizeLinear QuickGelu Range RotaryEmbedding SampleOp Sampling SkipLayerNormalization
-	SkipSimplifiedLayerNormalization SparseAttention SparseToDenseMatMul Tokenizer TransposeMatMul Trilu UnfoldTensor Unique
+	Attention AttnLSTM BeamSearch BiasGelu BifurcationDetector BranchwiseRMSNorm CDist CausalConvWithState
+	ConvTransposeWithDynamicPads CropAndResize DecoderMaskedMultiHeadAttention DequantizeLinear DynamicQuantizeLSTM
+	DynamicQuantizeMatMul DynamicTimeWarping EmbedLayerNormalization EngramGate ExpandDims FastGelu FusedConv
+	FusedGemm FusedMatMul GatedAdd GatedRMSNorm GatherBlockQuantized GatherND Gelu GreedySearch GridSample
+	GroupQueryAttention HyperConnectionPostMix HyperConnectionPreMix Inverse LinearAttention LinearAttentionGate
+	MRotaryEmbedding MatMulBnb4 MatMulFpQ4 MatMulInteger16 MatMulIntegerToFloat MatMulNBits MaxpoolWithMask MoE
+	MultiHeadAttention MurmurHash3 NGramHashMapping NGramRepeatBlock NhwcMaxPool Pad QAttention
+	QEmbedLayerNormalization QGemm QLinearAdd QLinearAveragePool QLinearConcat QLinearConv QLinearGlobalAveragePool
+	QLinearLeakyRelu QLinearMul QLinearSigmoid QLinearSoftmax QLinearWhere QMoE QuantizeLinear QuickGelu Range
+	RotaryEmbedding SampleOp Sampling ScaledSiLU SkipLayerNormalization SkipSimplifiedLayerNormalization
+	SparseAttention SparseToDenseMatMul Tokenizer TransposeMatMul Trilu UnfoldTensor Unique VarlenNGramHashMapping
 	WhisperBeamSearch WordConvEmbedding`)
 
 // CheckGraph reads the bytes of a model.onnx and refuses a graph that no node takes, whatever its manifest: one above
@@ -81,11 +84,11 @@ func CheckGraphSize(size int64) error {
 func newerThanRuntime(m *onnx.Model) []error {
 	var errs []error
 	if m.IR > maxIR {
-		errs = append(errs, fmt.Errorf("ir_version %d: ONNX Runtime 1.24 reads up to %d: export with an older onnx package", m.IR, maxIR))
+		errs = append(errs, fmt.Errorf("ir_version %d: ONNX Runtime 1.31 reads up to %d: export with an older onnx package", m.IR, maxIR))
 	}
 	for _, domain := range slices.Sorted(maps.Keys(maxOpset)) {
 		if got, most := m.Opsets[domain], maxOpset[domain]; got > most {
-			errs = append(errs, fmt.Errorf("opset %d of %s: ONNX Runtime 1.24 knows up to %d: export with opset_version=%d or lower", got, domainName(domain), most, most))
+			errs = append(errs, fmt.Errorf("opset %d of %s: ONNX Runtime 1.31 knows up to %d: export with opset_version=%d or lower", got, domainName(domain), most, most))
 		}
 	}
 	return errs

@@ -63,7 +63,7 @@ func TestCheckGraphRefuses(t *testing.T) {
 	}{
 		{"no graph", []byte("hello"), []string{"no ONNX graph", "copy it again"}},
 		{"new format", append(append(varint(1, 14), imports("", 17)...), graphOf(1, 4)...), []string{"ir_version 14", "up to 13"}},
-		{"new opset", append(imports("ai.onnx", 26), graphOf(1, 4)...), []string{"opset 26 of ai.onnx", "opset_version=25"}},
+		{"new opset", append(imports("ai.onnx", 27), graphOf(1, 4)...), []string{"opset 27 of ai.onnx", "opset_version=26"}},
 		{"new ml opset", append(imports("ai.onnx.ml", 6), graphOf(1, 4)...), []string{"opset 6 of ai.onnx.ml", "up to 5"}},
 		{"custom operator", append(imports("", 17), graphOf(1, 4, operator("mmdeploy", "NMSRotated"))...), []string{`"mmdeploy.NMSRotated"`, "standard operators"}},
 		{"a plug-in in the standard domain", append(imports("", 17), graphOf(1, 4, operator("", "EfficientNMS_TRT"))...), []string{`"EfficientNMS_TRT"`, "standard operators"}},
@@ -89,7 +89,7 @@ func TestCheckGraphRefuses(t *testing.T) {
 		{"half", append(imports("", 17), graphOf(10, 4)...), []string{`no picture input`, `"x" float16 [3 3 3 3]`, "half=False"}},
 		{"two axes", append(imports("", 17), graphOf(1, 2)...), []string{`"x" float32 [3 3]`, "with its picture as input"}},
 		{"no input", append(imports("", 17), message(7)...), []string{"the graph's inputs are none"}},
-		{"all at once", append(imports("", 26), graphOf(10, 4, operator("x", "A"))...), []string{"opset 26", `"x.A"`, "no picture input"}},
+		{"all at once", append(imports("", 27), graphOf(10, 4, operator("x", "A"))...), []string{"opset 27", `"x.A"`, "no picture input"}},
 	} {
 		m, err := CheckGraph(c.graph)
 		if !errors.Is(err, inspection.ErrInvalid) || m != nil {

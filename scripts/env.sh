@@ -14,9 +14,11 @@ export GOFLAGS="-buildvcs=false -tags=gocv_specific_modules,gocv_videoio"
 
 # The ONNX Runtime that scripts/setup.sh installs. It is loaded while running, nothing links against it, and a value
 # that is already set wins.
-export ASSAY_ONNXRUNTIME_VERSION=1.24.3
+export ASSAY_ONNXRUNTIME_VERSION=1.31.1
 export ASSAY_ONNXRUNTIME_OWN="$ASSAY_ROOT/.tools/onnxruntime/$ASSAY_ONNXRUNTIME_VERSION/libonnxruntime.so.1"
 export ASSAY_ONNXRUNTIME_LIB="${ASSAY_ONNXRUNTIME_LIB:-$ASSAY_ONNXRUNTIME_OWN}"
+# For the Python scripts that load ONNX Runtime. A node switches its telemetry off by itself.
+export ORT_DISABLE_TELEMETRY=1
 
 # `pkg-config opencv4` names every OpenCV module of the machine, and some drag in GTK, VTK and more. --as-needed links
 # the four that are called; Debian's g++ does that by itself, others do not. "-O2 -g" is Go's default, which setting the

@@ -12,9 +12,9 @@ if [ "${1:-}" = tests ] && ! command -v chromium chromium-browser google-chrome 
   debian_packages+=(chromium)
 fi
 
-# SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.24.3.
-onnxruntime_x64=92ba8e44d31b80a34f5e805076a044122c3be1fffe0d88ed790de7267b0b2682
-onnxruntime_arm64=33032cb5b91c12edbf028d7c69fa40a31848d66c0095448758af237d5e0b07db
+# SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
+onnxruntime_x64=f19a4da48c4c65e0cdccff82354482f657fa91a3455b66174195b94ca55b0e6f
+onnxruntime_arm64=152fb7d2f4f06acc5a38627fbca3e56ba2a9b984cb060d2ac500ac272afbb9ba
 
 say() { printf 'setup: %s\n' "$*"; }
 die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
@@ -77,7 +77,7 @@ install_onnxruntime() {
   esac
   # Never `npm install` of this package: its install script downloads CUDA.
   scripts/npm-file.sh onnxruntime-node "$ASSAY_ONNXRUNTIME_VERSION" "package/bin/napi-v6/linux/$arch/libonnxruntime.so.1" \
-    "$digest" "$ASSAY_ONNXRUNTIME_OWN" "86 MB"
+    "$digest" "$ASSAY_ONNXRUNTIME_OWN" "115 MB"
 }
 
 need_programs

@@ -38,7 +38,7 @@ func TestModelsKnowWhatTheLibraryLoads(t *testing.T) {
 		graph func(more uint64) []byte
 	}{
 		{"format", func(more uint64) []byte { return identity(13+more, "", 17) }},
-		{"ai.onnx", func(more uint64) []byte { return identity(8, "", 25+more) }},
+		{"ai.onnx", func(more uint64) []byte { return identity(8, "", 26+more) }},
 		{"ai.onnx.ml", func(more uint64) []byte { return identity(8, "ai.onnx.ml", 5+more) }},
 		{"com.microsoft", func(more uint64) []byte { return identity(8, "com.microsoft", 1+more) }},
 	} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -74,6 +75,11 @@ func loadEnvironment(configured string) (path, version string, err error) {
 			return "", "", fmt.Errorf("%w: ONNX Runtime %s is loaded from %s in this process already, %s cannot be loaded too: name one library", inspection.ErrUnavailable, environment.version, environment.path, configured)
 		}
 		return environment.path, environment.version, nil
+	}
+	// Official builds upload usage events to Microsoft and store a device ID. Only this variable prevents both: the
+	// API's switch comes after the first event.
+	if err := os.Setenv("ORT_DISABLE_TELEMETRY", "1"); err != nil {
+		return "", "", fmt.Errorf("%w: disable the telemetry of ONNX Runtime: %w", inspection.ErrUnavailable, err)
 	}
 	if path, version, err = findLibrary(configured); err != nil {
 		return "", "", err

@@ -1,0 +1,26 @@
+package ort
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// With telemetry on, ONNX Runtime stores a device ID and an event queue in the home directory as it starts. The library
+// starts once per process, so the test runs itself again.
+func TestTelemetryIsOff(t *testing.T) {
+	const child = "ASSAY_TEST_TELEMETRY"
+	if os.Getenv(child) != "" {
+		_ = newRuntime(t, Config{}).Close()
+		return
+	}
+	home := t.TempDir()
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestTelemetryIsOff$")
+	cmd.Env = []string{child + "=1", "HOME=" + home, LibraryEnv + "=" + os.Getenv(LibraryEnv)}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if files, err := os.ReadDir(home); err != nil || len(files) > 0 {
+		t.Errorf("the home directory holds %v, %v; want nothing", files, err)
+	}
+}
