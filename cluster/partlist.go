@@ -136,8 +136,14 @@ func (r *Results) DisposePart(ctx context.Context, id inspection.ResultID, words
 	}
 	var parts []inspection.Part
 	var refused error
+	// Each store counts its own revisions, and a joined part shows that of its first share. The others get none.
+	slices.SortStableFunc(shares, func(a, b inspection.Part) int { return a.First.Compare(b.First) })
+	words = slices.Clone(words)
 	for _, s := range shares {
 		p, err := r.disposeAt(ctx, s, words)
+		for i := range words {
+			words[i].Revision = 0
+		}
 		switch {
 		case errors.Is(err, inspection.ErrRefused): // it has no picture of the part, and another one may
 			refused = err

@@ -265,7 +265,7 @@ func (r *Results) Dispose(ctx context.Context, id inspection.ResultID, words ...
 // answered turns what another node answered into an error of this one's callers.
 func answered(node string, err error) error {
 	kind, known := map[codes.Code]error{
-		codes.InvalidArgument: inspection.ErrInvalid, codes.AlreadyExists: inspection.ErrExists, codes.NotFound: inspection.ErrNotFound,
+		codes.InvalidArgument: inspection.ErrInvalid, codes.AlreadyExists: inspection.ErrExists, codes.NotFound: inspection.ErrNotFound, codes.Aborted: inspection.ErrStale,
 		codes.FailedPrecondition: inspection.ErrRefused, codes.ResourceExhausted: inspection.ErrOverloaded, codes.DeadlineExceeded: inspection.ErrDeadline, codes.Unavailable: inspection.ErrNotReady,
 	}[status.Code(err)]
 	if !known {

@@ -37,7 +37,9 @@ type Disposition struct {
 	Blind     bool            `json:"blind,omitempty"`     // the person had not been shown what the model said
 	Operator  string          `json:"operator"`
 	Comment   string          `json:"comment,omitempty"`
-	At        time.Time       `json:"at"`
+	At        time.Time       `json:"at"` // when it was recorded, for people to read; it orders nothing
+	// Revision is that of the result, or of the part, as the author saw it; 0 where none was stated. See Admit.
+	Revision uint64 `json:"revision,omitempty"`
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that d breaks by itself, or nil.

@@ -14,7 +14,7 @@ import (
 // says PASS, for a later one cannot be what was announced; any other PASS counts as UNDETERMINED. So evidence that comes
 // late can harden and never soften.
 //
-// A person's words rule over the evidence. They are ordered by At, then by index, and the latest on a target wins; a word
+// A person's words rule over the evidence. They count in the order of ds, never by a clock, and the last on a target wins; a word
 // that was overtaken counts as never said. A false call takes its defect out of the evidence. A judgement falls to what
 // its remaining called defects ask for, and one that failed by count only when all of them are false calls; it falls to
 // PASS only where a model's word stood alone, and to UNDETERMINED where Judge had refused picture or output (SourceRule).
@@ -58,20 +58,14 @@ type words struct {
 
 func listen(ds []Disposition) words {
 	ds = Standing(ds)
-	order := make([]int, len(ds))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return ds[a].At.Compare(ds[b].At) })
-
 	w := words{falls: map[target]struct{}{}}
 	real := map[target]int{} // to the place of the word in the order
 	frameAt, escapeAt := -1, -1
-	for at, i := range order {
-		t := target{ds[i].Judgement, ds[i].DefectID}
-		switch ds[i].Kind {
+	for at, d := range ds {
+		t := target{d.Judgement, d.DefectID}
+		switch d.Kind {
 		case JudgedGood, JudgedBad, Inconclusive:
-			w.frame, frameAt = ds[i].Kind, at
+			w.frame, frameAt = d.Kind, at
 		case Escape:
 			escapeAt = at
 		case RealDefect:

@@ -121,7 +121,7 @@ func TestEffectiveDispositions(t *testing.T) {
 
 		{"false call, then real", one, nil, []Disposition{word(1, FalseCall, 0, 1), word(2, RealDefect, 0, 1)}, Fail, SourceOperator},
 		{"real, then false call", one, nil, []Disposition{word(1, RealDefect, 0, 1), word(2, FalseCall, 0, 1)}, Pass, SourceOperator},
-		{"later by time, earlier by index", one, nil, []Disposition{word(2, FalseCall, 0, 1), word(1, RealDefect, 0, 1)}, Pass, SourceOperator},
+		{"a clock that was set back orders nothing", one, nil, []Disposition{word(2, FalseCall, 0, 1), word(1, RealDefect, 0, 1)}, Fail, SourceOperator},
 		{"at the same time the later index wins", one, nil, []Disposition{word(1, FalseCall, 0, 1), word(1, RealDefect, 0, 1)}, Fail, SourceOperator},
 		{"judged good, then real", one, nil, []Disposition{word(1, JudgedGood), word(2, RealDefect, 0, 1)}, Fail, SourceOperator},
 		{"real, then judged good", one, nil, []Disposition{word(1, RealDefect, 0, 1), word(2, JudgedGood)}, Pass, SourceOperator},

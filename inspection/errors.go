@@ -34,6 +34,8 @@ var (
 	ErrExists = errors.New("exists already")
 	// ErrRefused: what was asked for cannot be done as things stand; the message says what stands in the way.
 	ErrRefused = errors.New("refused")
+	// ErrStale: a disposition was made without knowledge of the current state; its author has to look again.
+	ErrStale = errors.New("stale disposition")
 	// ErrUnauthenticated: who calls did not prove who he is, and has to.
 	ErrUnauthenticated = errors.New("no valid credential")
 	// ErrForbidden: who calls is known and may not do that.

@@ -88,7 +88,7 @@ func toAnnouncement(a *assayv1.Announcement) inspection.Announcement {
 func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 	return &assayv1.Disposition{
 		Id: d.ID, Kind: string(d.Kind), Judgement: fromInt(d.Judgement), DefectId: fromInt(d.DefectID), Of: d.Of, Class: d.Class, Code: d.Code,
-		Box: fromPlace(d.Box), Blind: d.Blind, Operator: d.Operator, Comment: d.Comment, At: FromTime(d.At),
+		Box: fromPlace(d.Box), Blind: d.Blind, Operator: d.Operator, Comment: d.Comment, At: FromTime(d.At), Revision: d.Revision,
 	}
 }
 
@@ -104,7 +104,7 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 	return inspection.Disposition{
 		ID: d.GetId(), Kind: inspection.DispositionKind(d.GetKind()), Judgement: int(d.GetJudgement()), DefectID: int(d.GetDefectId()),
 		Of: d.GetOf(), Class: d.GetClass(), Code: d.GetCode(), Box: ToBox(d.GetBox()), Blind: d.GetBlind(),
-		Operator: d.GetOperator(), Comment: d.GetComment(), At: ToTime(d.GetAt()),
+		Operator: d.GetOperator(), Comment: d.GetComment(), At: ToTime(d.GetAt()), Revision: d.GetRevision(),
 	}
 }
 
@@ -114,7 +114,7 @@ func ToWords(operator string, words []*assayv1.Word) []inspection.Disposition {
 		return inspection.Disposition{
 			ID: w.GetId(), Kind: inspection.DispositionKind(w.GetKind()), Judgement: int(w.GetJudgement()), DefectID: int(w.GetDefectId()),
 			Of: w.GetOf(), Class: w.GetClass(), Code: w.GetCode(), Box: ToBox(w.GetBox()), Blind: w.GetBlind(),
-			Operator: operator, Comment: w.GetComment(),
+			Operator: operator, Comment: w.GetComment(), Revision: w.GetRevision(),
 		}
 	})
 }
@@ -127,7 +127,7 @@ func FromWords(words []inspection.Disposition) (operator string, said []*assayv1
 	return operator, each(words, func(d inspection.Disposition) *assayv1.Word {
 		return &assayv1.Word{
 			Id: d.ID, Kind: string(d.Kind), Judgement: fromInt(d.Judgement), DefectId: fromInt(d.DefectID), Of: d.Of, Class: d.Class, Code: d.Code,
-			Box: fromPlace(d.Box), Blind: d.Blind, Comment: d.Comment,
+			Box: fromPlace(d.Box), Blind: d.Blind, Comment: d.Comment, Revision: d.Revision,
 		}
 	})
 }

@@ -33,6 +33,7 @@ var outcomes = [...]struct {
 	{inspection.ErrFrameConflict, outcome{codes.AlreadyExists, http.StatusConflict, ""}},
 	{inspection.ErrExists, outcome{codes.AlreadyExists, http.StatusConflict, ""}},
 	{inspection.ErrRefused, outcome{codes.FailedPrecondition, http.StatusConflict, ""}},
+	{inspection.ErrStale, outcome{codes.Aborted, http.StatusPreconditionFailed, ""}},
 	{inspection.ErrUnauthenticated, outcome{codes.Unauthenticated, http.StatusUnauthorized, ""}},
 	{inspection.ErrForbidden, outcome{codes.PermissionDenied, http.StatusForbidden, ""}},
 	{inspection.ErrGolden, outcome{codes.FailedPrecondition, http.StatusConflict, ""}},

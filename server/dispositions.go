@@ -21,7 +21,7 @@ func (g *resultService) Dispose(ctx context.Context, r *assayv1.DisposeRequest) 
 	return resp, nil
 }
 
-// dispose serves gRPC and HTTP. The words' time is the store's: words rule by time, and the clocks of browsers differ.
+// dispose serves gRPC and HTTP.
 func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assayv1.DisposeResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	if err := validID(id); err != nil {
@@ -43,7 +43,14 @@ func wordsOf(ctx context.Context, operator string, words []*assayv1.Word) ([]ins
 	if n := len(words); n == 0 || n > maxWords {
 		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, maxWords)
 	}
-	return proto.ToWords(inspection.CleanName(author(ctx, operator)), words), nil // a badge is scanned like a serial
+	stated := inspection.CleanName(operator) // a badge is scanned like a serial
+	by := inspection.CleanName(author(ctx, stated))
+	if stated != "" && stated != by {
+		// A browser may hold one person's unsent dispositions when the next one logs in.
+		return nil, fmt.Errorf("%w: operator is %q, but the credential is that of %q: let the author send it, or leave operator out to decide as %[3]q",
+			inspection.ErrForbidden, stated, by)
+	}
+	return proto.ToWords(by, words), nil
 }
 
 // handleDispose reads {operator, words: [{id, kind, ...}]}, the fields of DisposeRequest without the result's id.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/assay-vision/assay/access"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -16,7 +17,7 @@ func TestWordsOverHTTP(t *testing.T) {
 	d.results.rows = rows(1)
 	path := "/v1/results/" + string(d.results.rows[0].ID) + "/dispositions"
 	code, text := d.do(t, "POST", path, `{"operator": "Li Wei\n", "words": [
-		{"id": "a", "kind": "false_call", "judgement": 1, "defect_id": 2, "comment": "dust"},
+		{"id": "a", "kind": "false_call", "judgement": 1, "defect_id": 2, "comment": "dust", "revision": "7"},
 		{"id": "b", "kind": "escape", "class": "open", "code": "E7", "box": {"x1": 1, "y1": 2, "x2": 3, "y2": 4.5}, "blind": true},
 		{"id": "c", "kind": "withdrawn", "of": "a"}]}`)
 	var got assayv1.DisposeResponse
@@ -24,7 +25,7 @@ func TestWordsOverHTTP(t *testing.T) {
 		t.Fatalf("got %d %s, %v; want the result with three words", code, text, err)
 	}
 	first, second, third := got.Result.Dispositions[0], got.Result.Dispositions[1], got.Result.Dispositions[2]
-	if first.Id != "a" || first.Kind != "false_call" || first.Judgement != 1 || first.DefectId != 2 || first.Comment != "dust" || first.Operator != "Li Wei" || first.At != nil {
+	if first.Id != "a" || first.Kind != "false_call" || first.Judgement != 1 || first.DefectId != 2 || first.Comment != "dust" || first.Operator != "Li Wei" || first.At != nil || first.Revision != 7 {
 		t.Errorf("got %v, want what was sent, by Li Wei, with no time of the client's", first)
 	}
 	if second.Class != "open" || second.Code != "E7" || second.Box.GetY2() != 4.5 || !second.Blind || third.Of != "a" {
@@ -67,5 +68,19 @@ func TestWhatIsOpenOverHTTP(t *testing.T) {
 	}
 	if resp, text := d.get(t, "/v1/results?open=maybe"); resp.StatusCode != 400 || !strings.Contains(text, "true or false") {
 		t.Errorf("got %d %s, want 400", resp.StatusCode, text)
+	}
+}
+
+func TestADispositionOfAnotherAuthorIsRefused(t *testing.T) {
+	g := openGuarded(t)
+	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Reviewer}))
+	for operator, want := range map[string]codes.Code{"": codes.OK, "anna": codes.OK, "li": codes.PermissionDenied} {
+		g.results.rows = rows(1)
+		got, err := assayv1.NewResultServiceClient(g.secure).Dispose(ctx, &assayv1.DisposeRequest{
+			Id: string(g.results.rows[0].ID), Operator: operator, Words: []*assayv1.Word{{Id: "w", Kind: "judged_good"}},
+		})
+		if status.Code(err) != want || err == nil && got.GetResult().GetDispositions()[0].GetOperator() != "anna" {
+			t.Errorf("anna sends a disposition by %q: got %v, %v; want %s", operator, got, err, want)
+		}
 	}
 }

@@ -317,6 +317,7 @@ func (t *tx) take(r *row, theirs inspection.Result) error {
 			return err
 		}
 	}
+	own := len(r.Dispositions)
 	for _, d := range theirs.Dispositions {
 		if (d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall) && d.Judgement >= 0 && d.Judgement < len(places) {
 			d.Judgement = places[d.Judgement]
@@ -325,7 +326,7 @@ func (t *tx) take(r *row, theirs inspection.Result) error {
 			return err
 		}
 	}
-	return nil
+	return t.withdrawConcurrent(r, own, theirs.Dispositions)
 }
 
 // ownRevision gives a recipe's reference this store's revision, or -1 where it never had that recipe: each store counts for itself.

@@ -234,3 +234,23 @@ func TestEvidenceGoesWithTheFrame(t *testing.T) {
 		t.Errorf("listed by %q, want a again", by[key])
 	}
 }
+
+func TestAHandOverSoftensNoDisposition(t *testing.T) {
+	all, key := openNodes(t, "a", "b"), seenKey(1, 1)
+	for node, kind := range map[string]inspection.DispositionKind{"a": inspection.JudgedGood, "b": inspection.JudgedBad} {
+		e := seenEntry(key)
+		if node == "b" {
+			e.Tried = []string{"a"}
+		}
+		if err := all[node].Commit(t.Context(), []inspection.Entry{e}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := all[node].Dispose(t.Context(), key.ID(), inspection.Disposition{ID: node, Kind: kind, Operator: node}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	all.settle(t)
+	if got, err := all["b"].Get(t.Context(), key.ID()); err != nil || got.Effective.Verdict != inspection.Fail || len(got.Dispositions) != 3 {
+		t.Errorf("got %+v, %v; want FAIL, with judged_good recorded and withdrawn", got, err)
+	}
+}

@@ -11,18 +11,17 @@ import (
 )
 
 // Dispose adds what a person says to a result, all words or none, durable on return, and returns the result as it then is,
-// without the pictures of heatmaps. A word without a time gets the store's, never one before the words that are there: the
-// latest word rules, and a clock may be set back.
+// without the pictures of heatmaps. Dispositions count in the order of recording; one without a time gets the store's.
 //
 // A word that is there already is not added again. ErrExists when another one has its id, ErrNotFound when there is no such
-// result, ErrInvalid for a word that is none or that names what is not there.
+// result, ErrInvalid for a word that is none or that names what is not there, ErrStale by inspection.Disposition.Admit.
 func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Result, error) {
 	var r *row
 	err := s.w.transact(ctx, func(t *tx) (err error) {
 		if r, err = t.find(id); err != nil {
 			return err
 		}
-		return t.say(r, words, s.cfg.Now())
+		return t.say(r, r.Revision, words, s.cfg.Now())
 	})
 	if err != nil {
 		return inspection.Result{}, fmt.Errorf("store: disposition of result %s: %w", id, err)
@@ -34,7 +33,9 @@ func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, words ...in
 // DisposePart says the same words of each frame of a part, all or none, and returns the part as it then is; a view that is missing stays
 // missing. The words are of whole frames, see inspection.Disposition.OfWhole. The part is found by the result id of any of its frames.
 //
-// A word that is sent again is heard by the frames that came since. A withdrawal passes over frames of which its word was not said. Errors are
+// The revision that a disposition states is the part's. One that is sent again does not reach frames that came since:
+// its author never saw them.
+// A withdrawal passes over frames of which its word was not said. Errors are
 // those of Dispose, and ErrRefused for a part of which no picture came.
 func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Part, error) {
 	err := s.w.transact(ctx, func(t *tx) error {
@@ -53,7 +54,7 @@ func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, words .
 		case !slices.ContainsFunc(rs, func(r *row) bool { return !r.stub }):
 			return fmt.Errorf("%w: no picture of the part came, and nobody can judge it by one: measure it again", inspection.ErrRefused)
 		}
-		return t.sayOfAll(rs, words, s.cfg.Now())
+		return t.sayOfAll(rs, p.Revision, words, s.cfg.Now())
 	})
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: disposition of part %s: %w", id, err)
@@ -62,7 +63,13 @@ func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, words .
 	return s.Part(ctx, id)
 }
 
-func (t *tx) sayOfAll(rs []*row, words []inspection.Disposition, now time.Time) error {
+func (t *tx) sayOfAll(rs []*row, revision uint64, words []inspection.Disposition, now time.Time) error {
+	repeated := map[string]bool{}
+	for _, r := range rs {
+		for _, d := range r.Dispositions {
+			repeated[d.ID] = true
+		}
+	}
 	withdrawn := map[string]bool{} // by the id of the word: some frame had it
 	for _, r := range rs {
 		said := map[string]bool{}
@@ -74,6 +81,8 @@ func (t *tx) sayOfAll(rs []*row, words []inspection.Disposition, now time.Time) 
 			switch {
 			case !d.OfWhole():
 				return fmt.Errorf("%w: %s speaks of one place of one picture: say it of that frame; of a part say judged_good, judged_bad, inconclusive or withdrawn", inspection.ErrInvalid, d.Kind)
+			case repeated[d.ID] && !said[d.ID]:
+				continue
 			case d.Kind == inspection.Withdrawn:
 				withdrawn[d.Of] = withdrawn[d.Of] || said[d.Of]
 				if !said[d.Of] {
@@ -83,7 +92,7 @@ func (t *tx) sayOfAll(rs []*row, words []inspection.Disposition, now time.Time) 
 			said[d.ID] = true
 			heard = append(heard, d)
 		}
-		if err := t.say(r, heard, now); err != nil {
+		if err := t.say(r, revision, heard, now); err != nil {
 			return err
 		}
 	}
@@ -95,27 +104,37 @@ func (t *tx) sayOfAll(rs []*row, words []inspection.Disposition, now time.Time) 
 	return nil
 }
 
-// say adds words to a whole result and folds it again.
-func (t *tx) say(r *row, words []inspection.Disposition, now time.Time) error {
+// say adds words to a whole result and folds it again. revision is the one that they must have been made on.
+func (t *tx) say(r *row, revision uint64, words []inspection.Disposition, now time.Time) error {
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
-	for _, d := range r.Dispositions {
-		if d.At.After(now) {
-			now = d.At
-		}
-	}
 	for _, d := range words {
 		if d.At.IsZero() {
 			d.At = now
 		}
+		before := r.Dispositions
 		if err := t.dispose(r, d); err != nil {
 			return err
+		}
+		if len(r.Dispositions) == len(before) {
+			continue // a repeat is never stale
+		}
+		if err := d.Admit(revision, before); err != nil {
+			return err // rolls the transaction back
 		}
 	}
 	if len(r.Dispositions) == known {
 		return nil
 	}
-	return t.refold(r)
+	was := r.Effective.Verdict
+	if err := t.refold(r); err != nil {
+		return err
+	}
+	if r.part == 0 || r.Node != "" || r.Effective.Verdict != was {
+		return nil
+	}
+	// A confirmed FAIL is a new state of the part too: a decision made before it must be stale.
+	return t.changePart(r.part, r.Revision, func(*inspection.Part) {})
 }
 
 // dispose adds one word to a whole result, which is to be folded again.
@@ -125,7 +144,7 @@ func (t *tx) dispose(r *row, d inspection.Disposition) error {
 	}
 	if i := slices.IndexFunc(r.Dispositions, func(w inspection.Disposition) bool { return w.ID == d.ID }); i >= 0 {
 		same := d
-		same.At = r.Dispositions[i].At
+		same.At, same.Revision = r.Dispositions[i].At, r.Dispositions[i].Revision
 		if same != r.Dispositions[i] {
 			return fmt.Errorf("%w: word %q of this result says something else: give every word an id of its own", inspection.ErrExists, d.ID)
 		}
@@ -135,12 +154,33 @@ func (t *tx) dispose(r *row, d inspection.Disposition) error {
 	if err != nil {
 		return fmt.Errorf("%w: box: %w", inspection.ErrInvalid, err)
 	}
-	if _, err := t.exec(`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at)
-		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)`,
-		r.n, d.ID, d.Kind, d.Judgement, d.DefectID, d.Of, d.Class, d.Code, string(box), d.Blind, d.Operator, d.Comment, micros(d.At)); err != nil {
+	if _, err := t.exec(`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision)
+		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)`,
+		r.n, d.ID, d.Kind, d.Judgement, d.DefectID, d.Of, d.Class, d.Code, string(box), d.Blind, d.Operator, d.Comment, micros(d.At), int64(d.Revision)); err != nil {
 		return fmt.Errorf("write disposition: %w", err)
 	}
 	r.Dispositions = append(r.Dispositions, d)
+	return nil
+}
+
+// withdrawConcurrent follows a hand-over, which appended another node's dispositions after the first own ones of r.
+// No order is known between decisions at two nodes, so one that would soften what its author never saw is withdrawn.
+func (t *tx) withdrawConcurrent(r *row, own int, theirs []inspection.Disposition) error {
+	unseen := slices.DeleteFunc(inspection.Standing(r.Dispositions[:own]), func(d inspection.Disposition) bool {
+		return slices.ContainsFunc(theirs, func(o inspection.Disposition) bool { return o.ID == d.ID })
+	})
+	for _, d := range inspection.Standing(r.Dispositions[own:]) {
+		i := slices.IndexFunc(unseen, d.Softens)
+		if i < 0 {
+			continue
+		}
+		if err := t.dispose(r, inspection.Disposition{
+			ID: fmt.Sprintf("concurrent-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: "assay", At: d.At,
+			Comment: fmt.Sprintf("decided at another node without knowledge of %s by %s", unseen[i].Kind, unseen[i].Operator),
+		}); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -249,7 +249,7 @@ func readAnnounced(ctx context.Context, q querier, list string, byN map[int64]*r
 }
 
 func readDispositions(ctx context.Context, q querier, list string, byN map[int64]*row) error {
-	rows, err := q.QueryContext(ctx, `SELECT result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at FROM dispositions
+	rows, err := q.QueryContext(ctx, `SELECT result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision FROM dispositions
 		WHERE result IN (SELECT value FROM json_each(?1)) ORDER BY result, n`, list)
 	if err != nil {
 		return fmt.Errorf("read dispositions: %w", err)
@@ -258,7 +258,7 @@ func readDispositions(ctx context.Context, q querier, list string, byN map[int64
 		var n int64
 		var d inspection.Disposition
 		if err := rows.Scan(&n, &d.ID, &d.Kind, &d.Judgement, &d.DefectID, &d.Of, &d.Class, &d.Code, jsonColumn{&d.Box}, &d.Blind,
-			&d.Operator, &d.Comment, timeColumn{&d.At}); err != nil {
+			&d.Operator, &d.Comment, timeColumn{&d.At}, &d.Revision); err != nil {
 			return fmt.Errorf("read a disposition: %w", err)
 		}
 		byN[n].Dispositions = append(byN[n].Dispositions, d)

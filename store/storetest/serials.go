@@ -126,18 +126,22 @@ func wordsOnParts(t *testing.T, s Store) {
 	if before.Verdict != inspection.Fail {
 		t.Errorf("a frame that came after the word: got %s, want FAIL", before.Verdict)
 	}
+	if p, err := say(good); err != nil || p.Verdict != inspection.Fail {
+		t.Errorf("sent again after a frame that its author never saw: got %s, %v; want FAIL", p.Verdict, err)
+	}
+	good.ID, good.Revision = "both", before.Revision
 	p, err := say(good)
 	if err != nil || p.Verdict != inspection.Pass || p.Event <= before.Event {
 		t.Errorf("both are there: got %s, %v; want PASS, and others told", p.Verdict, err)
 	}
-	if r := get(t, s, top.Key); len(r.Dispositions) != 1 || r.Dispositions[0].Code != "FC-7" {
-		t.Errorf("the first frame has words %+v, want the one with its code", r.Dispositions)
+	if r := get(t, s, top.Key); len(r.Dispositions) != 2 || r.Dispositions[0].Code != "FC-7" {
+		t.Errorf("the first frame has words %+v, want two, with their code", r.Dispositions)
 	}
 	page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
 	if err != nil || len(page.Parts) != 1 {
 		t.Errorf("others are told of %d states, %v; want 1", len(page.Parts), err)
 	}
-	if p, err := say(inspection.Disposition{ID: "2", Kind: inspection.Withdrawn, Of: "1", Operator: "op"}); err != nil || p.Verdict != inspection.Fail {
+	if p, err := say(inspection.Disposition{ID: "2", Kind: inspection.Withdrawn, Of: "both", Operator: "op"}); err != nil || p.Verdict != inspection.Fail {
 		t.Errorf("the word is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
 	}
 	for _, d := range []inspection.Disposition{

@@ -950,7 +950,7 @@ type DisposePartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id of any frame of the part.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Who says it. Required.
+	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	// In the order in which they were said, 1 to 1000: judged_good, judged_bad, inconclusive or withdrawn.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`

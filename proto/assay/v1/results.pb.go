@@ -542,7 +542,7 @@ func (x *Announcement) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// A person's word on a result. Of two on the same thing the later one rules.
+// A person's word on a result. Of two on the same thing the one that was recorded later rules.
 type Disposition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Of one called defect: real, false_call. Of a defect that nobody called: escape. Of the whole frame: judged_good,
@@ -553,7 +553,7 @@ type Disposition struct {
 	DefectId  int32  `protobuf:"varint,3,opt,name=defect_id,json=defectId,proto3" json:"defect_id,omitempty"`
 	Operator  string `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
 	Comment   string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
-	// By the node's clock.
+	// When it was recorded, by the node's clock. It orders nothing.
 	At *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
 	// Made by who said it. Within a result one id is one word.
 	Id string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
@@ -566,7 +566,9 @@ type Disposition struct {
 	// For escape: where it is. Absent where nobody drew it.
 	Box *Box `protobuf:"bytes,11,opt,name=box,proto3" json:"box,omitempty"`
 	// The person had not been shown what the model said.
-	Blind         bool `protobuf:"varint,12,opt,name=blind,proto3" json:"blind,omitempty"`
+	Blind bool `protobuf:"varint,12,opt,name=blind,proto3" json:"blind,omitempty"`
+	// The revision of the result, or of its part, that the author saw; 0 where none was stated.
+	Revision      uint64 `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -685,6 +687,13 @@ func (x *Disposition) GetBlind() bool {
 	return false
 }
 
+func (x *Disposition) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 // A word that is to be recorded. Its fields are those of Disposition.
 type Word struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -694,12 +703,15 @@ type Word struct {
 	Judgement int32  `protobuf:"varint,3,opt,name=judgement,proto3" json:"judgement,omitempty"`
 	DefectId  int32  `protobuf:"varint,4,opt,name=defect_id,json=defectId,proto3" json:"defect_id,omitempty"`
 	// Up to 1000 bytes.
-	Comment       string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
-	Of            string `protobuf:"bytes,6,opt,name=of,proto3" json:"of,omitempty"`
-	Class         string `protobuf:"bytes,7,opt,name=class,proto3" json:"class,omitempty"`
-	Code          string `protobuf:"bytes,8,opt,name=code,proto3" json:"code,omitempty"`
-	Box           *Box   `protobuf:"bytes,9,opt,name=box,proto3" json:"box,omitempty"`
-	Blind         bool   `protobuf:"varint,10,opt,name=blind,proto3" json:"blind,omitempty"`
+	Comment string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
+	Of      string `protobuf:"bytes,6,opt,name=of,proto3" json:"of,omitempty"`
+	Class   string `protobuf:"bytes,7,opt,name=class,proto3" json:"class,omitempty"`
+	Code    string `protobuf:"bytes,8,opt,name=code,proto3" json:"code,omitempty"`
+	Box     *Box   `protobuf:"bytes,9,opt,name=box,proto3" json:"box,omitempty"`
+	Blind   bool   `protobuf:"varint,10,opt,name=blind,proto3" json:"blind,omitempty"`
+	// The revision of the result (in DisposePart: of the part) that the person saw. ABORTED unless it is the current one.
+	// Without it the call is ABORTED where it would soften or withdraw another person's disposition.
+	Revision      uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -804,11 +816,18 @@ func (x *Word) GetBlind() bool {
 	return false
 }
 
+func (x *Word) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type DisposeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result's.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Who says it. Required.
+	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	// In the order in which they were said, 1 to 1000.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
@@ -1560,7 +1579,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12*\n" +
-	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xbf\x02\n" +
+	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xdb\x02\n" +
 	"\vDisposition\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tjudgement\x18\x02 \x01(\x05R\tjudgement\x12\x1b\n" +
@@ -1574,7 +1593,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x04code\x18\n" +
 	" \x01(\tR\x04code\x12\x1f\n" +
 	"\x03box\x18\v \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
-	"\x05blind\x18\f \x01(\bR\x05blind\"\xf0\x01\n" +
+	"\x05blind\x18\f \x01(\bR\x05blind\x12\x1a\n" +
+	"\brevision\x18\r \x01(\x04R\brevision\"\x8c\x02\n" +
 	"\x04Word\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1c\n" +
@@ -1586,7 +1606,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x04code\x18\b \x01(\tR\x04code\x12\x1f\n" +
 	"\x03box\x18\t \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\n" +
-	" \x01(\bR\x05blind\"\x7f\n" +
+	" \x01(\bR\x05blind\x12\x1a\n" +
+	"\brevision\x18\v \x01(\x04R\brevision\"\x7f\n" +
 	"\x0eDisposeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12$\n" +

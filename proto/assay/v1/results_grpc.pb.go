@@ -42,7 +42,7 @@ type ResultServiceClient interface {
 	WatchResults(ctx context.Context, in *WatchResultsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResultsResponse], error)
 	// Records what a person says of a result: all words of the call, or none. NOT_FOUND when there is no such result,
 	// INVALID_ARGUMENT for a word that is none or names what is not there, ALREADY_EXISTS where the id of a word was used for
-	// another one. A call that is sent again changes nothing.
+	// another one, ABORTED for a stale one (see Word.revision). A call that is sent again changes nothing.
 	Dispose(ctx context.Context, in *DisposeRequest, opts ...grpc.CallOption) (*DisposeResponse, error)
 }
 
@@ -120,7 +120,7 @@ type ResultServiceServer interface {
 	WatchResults(*WatchResultsRequest, grpc.ServerStreamingServer[WatchResultsResponse]) error
 	// Records what a person says of a result: all words of the call, or none. NOT_FOUND when there is no such result,
 	// INVALID_ARGUMENT for a word that is none or names what is not there, ALREADY_EXISTS where the id of a word was used for
-	// another one. A call that is sent again changes nothing.
+	// another one, ABORTED for a stale one (see Word.revision). A call that is sent again changes nothing.
 	Dispose(context.Context, *DisposeRequest) (*DisposeResponse, error)
 	mustEmbedUnimplementedResultServiceServer()
 }

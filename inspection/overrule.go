@@ -1,0 +1,52 @@
+package inspection
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Admit decides whether a new disposition may follow those that are recorded. revision is the current one of the result
+// or part that d was made on. The error wraps ErrStale.
+//
+// A disposition that states a revision needs the current one, and may then overrule anybody: its author saw everything.
+// One that states none may harden, and may change its author's own decisions, but never softens another person's.
+func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
+	if d.Revision != 0 {
+		if d.Revision == revision {
+			return nil
+		}
+		latest := ""
+		if n := len(recorded); n > 0 {
+			latest = fmt.Sprintf(" (latest disposition: %s by %s)", recorded[n-1].Kind, recorded[n-1].Operator)
+		}
+		return fmt.Errorf("%w: %s was decided on revision %d, the current one is %d%s: read it again, and ask the person again",
+			ErrStale, d.Kind, d.Revision, revision, latest)
+	}
+	// Before and after are compared because a withdrawal can remove a disposition, or bring a withdrawn one back.
+	before, after := Standing(recorded), Standing(append(slices.Clip(recorded), d))
+	added := slices.DeleteFunc(slices.Clone(after), func(a Disposition) bool { return slices.Contains(before, a) })
+	for _, other := range before {
+		if other.Operator == d.Operator {
+			continue
+		}
+		if !slices.Contains(after, other) || slices.ContainsFunc(added, func(a Disposition) bool { return a.Softens(other) }) {
+			return fmt.Errorf("%w: %s states no revision and would overrule %s by %s: show that to the person, and send the revision that was shown",
+				ErrStale, d.Kind, other.Kind, other.Operator)
+		}
+	}
+	return nil
+}
+
+// Softens reports whether d, recorded after earlier, replaces it by something milder.
+func (d Disposition) Softens(earlier Disposition) bool {
+	switch d.Kind {
+	case JudgedGood:
+		return slices.Contains([]DispositionKind{RealDefect, Escape, JudgedBad, Inconclusive}, earlier.Kind)
+	case Inconclusive:
+		return earlier.Kind == JudgedBad
+	case FalseCall:
+		return earlier.Kind == RealDefect && earlier.Judgement == d.Judgement && earlier.DefectID == d.DefectID
+	default:
+		return false
+	}
+}

@@ -1,0 +1,114 @@
+package storetest
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// staleDispositions: a decision on an older state is refused, whoever made it; the same on the current state counts.
+func staleDispositions(t *testing.T, s Store) {
+	for i, author := range []string{"Li", "engineer"} { // the engineer may have left one at another PC
+		key := Key(uint64(i + 1))
+		commit(t, s, Entry(key.Seq, inspection.Fail))
+		seen := get(t, s, key).Revision
+		commit(t, s, Entry(key.Seq+10, inspection.Pass)) // other results do not matter
+		bad := inspection.Disposition{ID: "bad", Kind: inspection.JudgedBad, Operator: "engineer", Revision: seen}
+		if _, err := s.Dispose(t.Context(), key.ID(), bad); err != nil {
+			t.Fatal(err)
+		}
+		current := get(t, s, key).Revision
+		good := inspection.Disposition{ID: "good", Kind: inspection.JudgedGood, Operator: author}
+		for _, good.Revision = range []uint64{seen, current + 100} { // the second: seen before a restore
+			_, err := s.Dispose(t.Context(), key.ID(), good)
+			if !errors.Is(err, inspection.ErrStale) || !strings.Contains(err.Error(), "judged_bad by engineer") {
+				t.Errorf("%s on revision %d of %d: got %v, want ErrStale that names the engineer", author, good.Revision, current, err)
+			}
+		}
+		good.Revision = current
+		for _, d := range []inspection.Disposition{good, good, bad} { // repeats are neither stale nor new
+			if r, err := s.Dispose(t.Context(), key.ID(), d); err != nil || r.Effective.Verdict != inspection.Pass {
+				t.Errorf("%s: got %s, %v; want PASS", d.ID, r.Effective.Verdict, err)
+			}
+		}
+		if ds := get(t, s, key).Dispositions; len(ds) != 2 || ds[0].Revision != seen || ds[1].Revision != current {
+			t.Errorf("got %+v, want two dispositions, made on revisions %d and %d", ds, seen, current)
+		}
+	}
+}
+
+// dispositionsWithoutRevision: the last of each row states no revision. A step is "author kind [index withdrawn]".
+func dispositionsWithoutRevision(t *testing.T, s Store) {
+	seq := uint64(0)
+	for steps, refused := range map[string]bool{
+		"a judged_good":                false,
+		"a judged_bad, a judged_good":  false,
+		"a judged_good, b judged_bad":  false,
+		"a false_call, b real":         false,
+		"a false_call, b judged_good":  false,
+		"a judged_bad, b false_call":   false,
+		"a judged_bad, b judged_good":  true,
+		"a judged_bad, b inconclusive": true,
+		"a judged_bad, b withdrawn 0":  true,
+		"a real, b false_call":         true,
+		"a real, b judged_good":        true,
+		"a escape, b judged_good":      true,
+
+		"a inconclusive, b judged_good":                             true,
+		"a judged_bad, a withdrawn 0, b judged_good":                false,
+		"a judged_bad, b judged_bad, b judged_good":                 true,
+		"a judged_bad, b judged_good, b withdrawn 1, b withdrawn 2": true,
+	} {
+		seq++
+		commit(t, s, Entry(seq, inspection.Fail))
+		all := strings.Split(steps, ", ")
+		for i, step := range all {
+			f, last := strings.Fields(step), i == len(all)-1
+			d := inspection.Disposition{ID: strconv.Itoa(i), Operator: f[0], Kind: inspection.DispositionKind(f[1]), Of: strings.Join(f[2:], "")}
+			if d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall {
+				d.DefectID = 1
+			}
+			var want error
+			if !last {
+				d.Revision = get(t, s, Key(seq)).Revision
+			} else if refused {
+				want = inspection.ErrStale
+			}
+			if _, err := s.Dispose(t.Context(), Key(seq).ID(), d); !errors.Is(err, want) {
+				t.Errorf("%s, step %d: got %v, want %v", steps, i, err, want)
+			}
+		}
+	}
+}
+
+// stalePartDispositions: a disposition of a frame changes the part's revision, also where the verdict stays.
+func stalePartDispositions(t *testing.T, s Store) {
+	commit(t, s, Entry(1, inspection.Fail))
+	id := Key(1).ID()
+	revision := func() uint64 {
+		p, err := s.Part(t.Context(), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p.Revision
+	}
+	seen := revision()
+	if _, err := s.Dispose(t.Context(), id, inspection.Disposition{ID: "bad", Kind: inspection.JudgedBad, Operator: "engineer"}); err != nil {
+		t.Fatal(err)
+	}
+	good := inspection.Disposition{ID: "good", Kind: inspection.JudgedGood, Operator: "Li"}
+	for _, good.Revision = range []uint64{seen, 0} {
+		if _, err := s.DisposePart(t.Context(), id, good); !errors.Is(err, inspection.ErrStale) {
+			t.Errorf("on revision %d: got %v, want ErrStale", good.Revision, err)
+		}
+	}
+	good.Revision = revision()
+	for range 2 {
+		if p, err := s.DisposePart(t.Context(), id, good); err != nil || p.Verdict != inspection.Pass {
+			t.Errorf("on the current revision: got %s, %v; want PASS", p.Verdict, err)
+		}
+	}
+}
