@@ -90,6 +90,11 @@ var house = []room{
 		},
 	},
 	{
+		// A throw-away PostgreSQL server for demos and tests. It sees no store.
+		path:    "store/pgserver",
+		outside: []string{"github.com/jackc/pgx/v5"},
+	},
+	{
 		// Who may call, and what for. It sees no call.
 		path:    "access",
 		ours:    []string{"inspection"},
@@ -144,7 +149,7 @@ var house = []room{
 	},
 	{
 		path: "cmd",
-		ours: []string{"inspection", "proto", "models", "node", "camera", "camera/synthetic", "camera/video"},
+		ours: []string{"inspection", "proto", "models", "node", "camera", "camera/synthetic", "camera/video", "store/pgserver"},
 		outside: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",
@@ -157,7 +162,7 @@ var house = []room{
 		path: "benchmarks",
 		ours: []string{
 			"inspection", "proto", "node", "camera", "camera/synthetic", "camera/video", "inference", "inference/ort",
-			"benchmarks/raw",
+			"benchmarks/raw", "store/pgserver",
 		},
 		outside: []string{"google.golang.org/grpc", "google.golang.org/protobuf", "net/http"},
 	},

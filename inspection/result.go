@@ -49,6 +49,7 @@ type ImageInfo struct {
 	XXH128      string      `json:"xxh128,omitempty"` // of those bytes, in 32 hexadecimal digits; tells a repeat from another image
 	SHA256      string      `json:"sha256,omitempty"` // of those bytes, in 64 hexadecimal digits, once they were kept; proves the file
 	Ref         string      `json:"ref,omitempty"`    // where the store keeps them; opaque
+	Node        string      `json:"node,omitempty"`   // that holds the file, with a shared database; else empty
 	State       ImageState  `json:"state"`
 }
 

@@ -42,10 +42,10 @@ func (t *tx) keep(r *row, node string) error {
 	if _, err := t.exec("UPDATE results SET keeper = ?2 WHERE n = ?1", r.n, node); err != nil {
 		return fmt.Errorf("write keeper: %w", err)
 	}
-	t.count(r.side(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.count(r.account(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
 	was := r.Node
 	r.Node = node
-	t.count(r.side(), r.Effective.Verdict, r.imageState, +1, r.Image.Size)
+	t.count(r.account(), r.Effective.Verdict, r.imageState, +1, r.Image.Size)
 	if r.part == 0 || (was == "") == (node == "") {
 		return nil
 	}

@@ -177,7 +177,7 @@ func (im *Images) Close() error {
 }
 
 // Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are not
-// kept; the ImageInfo then says why.
+// kept on this node; the ImageInfo then says why, or where they are.
 func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	info, err := im.kept(ctx, id)
 	if err != nil {
@@ -194,6 +194,9 @@ func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.
 	}
 	if r.Image.State != inspection.ImageKept {
 		return r.Image, fmt.Errorf("image of result %s is %s: %w", id, r.imageState, inspection.ErrNotFound)
+	}
+	if r.Image.Node != im.store.cfg.holder() {
+		return r.Image, fmt.Errorf("image of result %s is on node %s: %w", id, r.Image.Node, inspection.ErrNotFound)
 	}
 	return r.Image, nil
 }

@@ -165,25 +165,26 @@ func (im *Images) checkOrphans(ctx context.Context, started time.Time) (removed 
 	return removed, flush()
 }
 
+func idOfFile(name string) inspection.ResultID {
+	id, _, _ := strings.Cut(path.Base(name), ".")
+	return inspection.ResultID(id)
+}
+
 func (im *Images) removeOrphans(ctx context.Context, names []string) (removed int, err error) {
 	if len(names) == 0 {
 		return 0, nil
 	}
-	ids := make([]string, len(names))
+	ids := make([]inspection.ResultID, len(names))
 	for i, name := range names {
-		ids[i], _, _ = strings.Cut(path.Base(name), ".")
+		ids[i] = idOfFile(name)
 	}
 	list, err := json.Marshal(ids)
 	if err != nil {
 		return 0, err
 	}
-	rows, err := im.store.readImages(ctx, "image_state IN ('kept', 'pending') AND id IN (SELECT value FROM json_each(?1))", string(list))
+	wanted, err := im.wantedFiles(ctx, names, string(list))
 	if err != nil {
 		return 0, err
-	}
-	wanted := map[string]bool{}
-	for _, r := range rows {
-		wanted[r.ref] = true
 	}
 	for _, name := range names {
 		if wanted[name] {

@@ -37,6 +37,7 @@ type mark struct {
 	ref      string
 	size     int64  // of the file, where one was written
 	sha256   string // of the file, where one was written; empty leaves what the row has
+	xxh128   string // of the file; needed to take the image over from another node
 }
 
 // written is a file that waits for its sync.
@@ -196,7 +197,7 @@ func (g *group) finish() {
 			g.im.log.Info("images are kept again")
 		}
 		dir := path.Dir(ref)
-		dirs[dir] = append(dirs[dir], mark{id: w.picture.ID, from: inspection.ImagePending, to: inspection.ImageKept, ref: ref, size: w.size, sha256: w.sha256})
+		dirs[dir] = append(dirs[dir], mark{id: w.picture.ID, from: inspection.ImagePending, to: inspection.ImageKept, ref: ref, size: w.size, sha256: w.sha256, xxh128: w.picture.Info.XXH128})
 	}
 	for dir, marks := range dirs {
 		if err := syncDir(filepath.Join(g.im.dir, dir)); err != nil {

@@ -32,7 +32,7 @@ func judgementsOf(result string) string {
 }
 
 // resultColumns are read by scanResult, in this order.
-const resultColumns = `r.n, r.id, r.line, r.station, r.camera, r.session, r.seq, r.stub, r.attempt, r.view, r.reference,
+const resultColumns = `r.n, r.image_node, r.id, r.line, r.station, r.camera, r.session, r.seq, r.stub, r.attempt, r.view, r.reference,
 	r.serial, r.run_id, r.lot, r.work_order, r.product, r.recipe, r.captured_at, r.encoder, r.budget_ns, r.simulated,
 	r.image_format, r.pixel_format, r.width, r.height, r.stride, r.image_size, r.image_sha256, r.image_ref, r.image_state,
 	r.effective_verdict, r.effective_source, r.effective_reason, r.received, r.recorded, r.revision, r.image_xxh128, r.keeper, r.tried, r.part`
@@ -94,7 +94,7 @@ func scanResult(rows *sql.Rows) (*row, error) {
 	var seq, budget int64
 	var encoder sql.NullInt64
 	f, im, e := &r.Frame, &r.Image, &r.Effective
-	err := rows.Scan(&r.n, &r.ID, &f.Key.Line, &f.Key.Station, &f.Key.Camera, &f.Key.Session, &seq, &r.stub, &f.Attempt,
+	err := rows.Scan(&r.n, &im.Node, &r.ID, &f.Key.Line, &f.Key.Station, &f.Key.Camera, &f.Key.Session, &seq, &r.stub, &f.Attempt,
 		&f.View, &f.Reference, &f.Serial, &f.RunID, &f.Lot, &f.WorkOrder, &f.Product, &f.Recipe, timeColumn{&f.CapturedAt},
 		&encoder, &budget, &f.Simulated, textColumn{&im.Format}, &im.PixelFormat, &im.Width, &im.Height, &im.Stride, &im.Size,
 		&im.SHA256, &im.Ref, &r.imageState, textColumn{&e.Verdict}, textColumn{&e.Source}, &e.Reason,
@@ -189,15 +189,10 @@ func complete(ctx context.Context, q querier, rs []*row, d depth) error {
 	if err != nil {
 		return fmt.Errorf("list results: %w", err)
 	}
-	if err := readJudgements(ctx, q, string(list), byN, d); err != nil {
-		return err
-	}
-	for _, read := range [...]func(context.Context, querier, string, map[int64]*row) error{readAnnounced, readDispositions} {
-		if err := read(ctx, q, string(list), byN); err != nil {
-			return err
-		}
-	}
-	return nil
+	return together(q,
+		func(q querier) error { return readJudgements(ctx, q, string(list), byN, d) },
+		func(q querier) error { return readAnnounced(ctx, q, string(list), byN) },
+		func(q querier) error { return readDispositions(ctx, q, string(list), byN) })
 }
 
 func readJudgements(ctx context.Context, q querier, list string, byN map[int64]*row, d depth) error {

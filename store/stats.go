@@ -18,7 +18,7 @@ type Amount struct {
 }
 
 // Stats are sums over the data directory. Simulated results are in none but Simulated; their images are counted where they
-// take room, or should.
+// take room, or should. With a shared database, results are those of all nodes and images this node's.
 type Stats struct {
 	Results   map[inspection.Verdict]int64 // by effective verdict, without simulated ones
 	Simulated int64
@@ -36,16 +36,16 @@ type Stats struct {
 func (s *Store) sums(ctx context.Context) (Stats, error) {
 	st := Stats{Results: map[inspection.Verdict]int64{}, Images: map[inspection.ImageState]Amount{}}
 	err := s.snapshot(ctx, s.own, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT simulated, verdict, image_state, results, bytes FROM tallies")
+		rows, err := q.QueryContext(ctx, "SELECT image_node, simulated, verdict, image_state, results, bytes FROM tallies")
 		if err != nil {
 			return err
 		}
 		return each(rows, func() error {
 			var of side
 			var v inspection.Verdict
-			var name string
+			var holder, name string
 			var n, bytes int64
-			if err := rows.Scan(&of, textColumn{&v}, &name, &n, &bytes); err != nil {
+			if err := rows.Scan(&holder, &of, textColumn{&v}, &name, &n, &bytes); err != nil {
 				return err
 			}
 			switch of {
@@ -55,7 +55,7 @@ func (s *Store) sums(ctx context.Context) (Stats, error) {
 				st.Simulated += n
 			case sideElsewhere:
 			}
-			if name == stateNone {
+			if name == stateNone || holder != s.cfg.holder() {
 				return nil
 			}
 			state, err := inspection.ParseImageState(name)

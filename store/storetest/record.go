@@ -31,6 +31,7 @@ func roundTrip(t *testing.T, s Store) {
 	}
 	want.Recorded = got.Recorded
 	opts := cmp.AllowUnexported(inspection.Buffer{})
+	want.Image.Node = got.Image.Node // set only in a shared database
 	if d := cmp.Diff(want, got, opts); d != "" {
 		t.Errorf("look up (-want +got):\n%s", d)
 	}

@@ -1,0 +1,47 @@
+//go:build unix
+
+package pgserver
+
+import (
+	"fmt"
+	"os"
+	"os/user"
+	"syscall"
+)
+
+const noFollow = syscall.O_NOFOLLOW
+
+// unprivileged returns how the server's processes are started, and gives paths to their user. They get a process group
+// of their own, so that Ctrl-C lets the caller stop its nodes first.
+func unprivileged(paths ...string) (*syscall.SysProcAttr, error) {
+	attr := &syscall.SysProcAttr{Setpgid: true}
+	if os.Geteuid() != 0 {
+		return attr, nil
+	}
+	u, err := user.Lookup("postgres")
+	if err != nil {
+		if u, err = user.Lookup("nobody"); err != nil {
+			return nil, fmt.Errorf("the server does not run as root: %w: add a user named postgres", err)
+		}
+	}
+	c := &syscall.Credential{}
+	if _, err := fmt.Sscan(u.Uid+" "+u.Gid, &c.Uid, &c.Gid); err != nil {
+		return nil, fmt.Errorf("ids of user %s: %w", u.Username, err)
+	}
+	for _, path := range paths {
+		if err := os.Chown(path, int(c.Uid), int(c.Gid)); err != nil {
+			return nil, err
+		}
+	}
+	attr.Credential = c
+	return attr, nil
+}
+
+// reap reports whether a child has exited, and then releases it.
+func reap(p *os.Process) bool {
+	if pid, _ := syscall.Wait4(p.Pid, nil, syscall.WNOHANG, nil); pid != p.Pid {
+		return false
+	}
+	_ = p.Release()
+	return true
+}

@@ -1,0 +1,143 @@
+// Package postgres runs the store's SQL, which is written for SQLite, on PostgreSQL. It is a small database/sql driver
+// over pgx that translates statements and sends many of them in one round trip. It knows no table of the store.
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Config names a database.
+type Config struct {
+	// URL is postgres://user@host[,host]/database with libpq's parameters and without a password. Other parameters
+	// are server settings and override sessionDefaults.
+	URL string
+	// PasswordFile is read for each new connection, so the password can be rotated. Empty: none.
+	PasswordFile string
+}
+
+// sessionDefaults are the server settings of the store's connections.
+var sessionDefaults = map[string]string{
+	"application_name": "assayd",
+	"client_encoding":  "UTF8",
+	// Every statement is written for an index. Left alone, the planner takes a new table for small, and keeps a
+	// plan that reads all of it while it grows.
+	"enable_seqscan":                  "off",
+	"enable_bitmapscan":               "off",
+	"enable_hashjoin":                 "off",
+	"enable_mergejoin":                "off",
+	"jit":                             "off",
+	"max_parallel_workers_per_gather": "0",
+	"plan_cache_mode":                 "force_generic_plan",
+	// A node that freezes or loses its cable inside a transaction must not keep the write lock.
+	"idle_in_transaction_session_timeout": "2s",
+	"lock_timeout":                        "10s",
+	"tcp_user_timeout":                    "3000",
+	"tcp_keepalives_idle":                 "1",
+	"tcp_keepalives_interval":             "1",
+}
+
+const connectTimeout = 5 * time.Second
+
+// Validate checks the URL without connecting. The error gives the reason and the remedy, and never a password.
+func (c Config) Validate() error {
+	_, err := c.parse()
+	return err
+}
+
+func (c Config) parse() (*pgx.ConnConfig, error) {
+	scheme, rest, _ := strings.Cut(c.URL, "://")
+	if scheme != "postgres" && scheme != "postgresql" {
+		return nil, errors.New("is not a PostgreSQL URL: write it like postgres://assay@db1/assay?sslmode=verify-full")
+	}
+	user, _, hasUser := strings.Cut(rest, "@")
+	_, query, _ := strings.Cut(rest, "?")
+	params, _ := url.ParseQuery(query) // pgx reports a malformed one
+	if hasUser && strings.Contains(user, ":") || params.Has("password") || params.Has("sslpassword") {
+		return nil, errors.New("contains a password, which `assayd config` would print: move it to record.password_file")
+	}
+	cfg, err := pgx.ParseConfig(c.URL)
+	if err != nil {
+		return nil, err
+	}
+	// The parsed attempts are checked, not the text: PGHOST, PGSSLMODE and service files take part.
+	for _, a := range append([]*pgconn.FallbackConfig{{Host: cfg.Host, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...) {
+		if !isLocal(a.Host) && (a.TLSConfig == nil || a.TLSConfig.InsecureSkipVerify) {
+			return nil, fmt.Errorf("reaches %s without verified TLS, so others on the network could change verdicts: "+
+				"add sslmode=verify-full, and sslrootcert=FILE for the plant's CA", a.Host)
+		}
+	}
+	if cfg.ConnectTimeout == 0 {
+		cfg.ConnectTimeout = connectTimeout
+	}
+	// A standby lags, and an interlock must not answer from an old state.
+	cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	cfg.AfterConnect = checkSession
+	return cfg, nil
+}
+
+func isLocal(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || strings.HasPrefix(host, "/") || err == nil && ip.IsLoopback()
+}
+
+// load returns what a new connection needs, with the password and the certificates as they are on disk now.
+func (c Config) load() (*pgx.ConnConfig, error) {
+	cfg, err := c.parse()
+	if err != nil {
+		return nil, fmt.Errorf("record.url %w", err)
+	}
+	if c.PasswordFile != "" {
+		b, err := os.ReadFile(c.PasswordFile)
+		if err != nil {
+			return nil, fmt.Errorf("read record.password_file: %w", err)
+		}
+		cfg.Password = strings.TrimRight(strings.TrimPrefix(string(b), "\ufeff"), "\r\n")
+	}
+	for name, value := range sessionDefaults {
+		if _, set := cfg.RuntimeParams[name]; !set {
+			cfg.RuntimeParams[name] = value
+		}
+	}
+	return cfg, nil
+}
+
+// checkSession refuses a database that cannot hold all text, and makes commits durable. It leaves a
+// synchronous_commit that is durable already.
+func checkSession(ctx context.Context, conn *pgconn.PgConn) error {
+	if e := conn.ParameterStatus("server_encoding"); e != "UTF8" {
+		return fmt.Errorf("the database has encoding %s: create it with ENCODING 'UTF8'", e)
+	}
+	return conn.Exec(ctx, `SELECT set_config('synchronous_commit', 'on', false)
+		WHERE current_setting('synchronous_commit') = 'off'`).Close()
+}
+
+// classify wraps data that the server will always refuse in ErrInvalid, and a failure that may pass in ErrNotReady.
+func classify(err error, disconnected bool) error {
+	class := ""
+	if pe, ok := errors.AsType[*pgconn.PgError](err); ok && len(pe.Code) == 5 {
+		class = pe.Code[:2]
+	}
+	switch class {
+	case "22", "23", "54": // data exception, constraint, value too large
+		return fmt.Errorf("%w: the shared database refuses the data: %w", inspection.ErrInvalid, err)
+	case "08", "25", "40", "53", "55", "57", "58": // connection, read-only, deadlock, resources, lock, shutdown, I/O
+	default:
+		if !disconnected {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: the shared database is unavailable: %w: check the server that record.url names",
+		inspection.ErrNotReady, err)
+}

@@ -1,0 +1,271 @@
+package postgres
+
+import (
+	"context"
+	"database/sql/driver"
+	"fmt"
+	"maps"
+	"math/bits"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Conn is one connection, as sql.Conn.Raw hands it out. Whoever queues a BEGIN calls Reset when the transaction is
+// over. After an error every call fails until then, so that no statement runs outside its transaction.
+type Conn struct {
+	connector
+	pg         *pgx.Conn // nil: not connected
+	queue      []*request
+	prefetched map[string]*request
+	translated map[statementKey]string
+	failed     error
+	roundTrips int
+}
+
+// request is a statement and, once done, its answer.
+type request struct {
+	query  string
+	args   []any
+	tuples int  // rows of an INSERT that may be merged with others; 0 for any other statement
+	once   bool // it may commit, so it is never sent twice
+	scope  any  // see Prefetch
+
+	done     bool
+	rows     rows
+	affected int64
+}
+
+type statementKey struct {
+	query  string
+	tuples int
+}
+
+func newRequest(query string, args []any) (*request, error) {
+	r := &request{query: query, args: make([]any, len(args))}
+	for i, a := range args {
+		v, err := driver.DefaultParameterConverter.ConvertValue(a)
+		if err != nil {
+			return nil, fmt.Errorf("argument %d of %.40q: %w", i+1, query, err)
+		}
+		switch x := v.(type) {
+		case bool: // flags are integers in both schemas
+			if v = int64(0); x {
+				v = int64(1)
+			}
+		case string:
+			if needsEscape(x) {
+				v = escape(x)
+			}
+		}
+		r.args[i] = v
+	}
+	return r, nil
+}
+
+func (r *request) key() string { return fmt.Sprintf("%s%#v", r.query, r.args) }
+
+// Queue defers a statement of a transaction to the next round trip, which also reports its error. Byte slices among
+// args must not change until then.
+func (c *Conn) Queue(query string, args ...any) error {
+	r, err := newRequest(query, args)
+	if err != nil {
+		return err
+	}
+	if strings.Contains(query, " VALUES (?, ") && strings.HasSuffix(strings.TrimSuffix(query, doNothing), "?)") {
+		r.tuples = 1
+	}
+	c.queue = append(c.queue, r)
+	return nil
+}
+
+// Prefetch queues a query. The next identical query of the transaction gets its answer without a round trip. A caller
+// that writes what the query reads must Invalidate its scope, which is any comparable value.
+func (c *Conn) Prefetch(scope any, query string, args ...any) error {
+	r, err := newRequest(query, args)
+	if err != nil {
+		return err
+	}
+	if key := r.key(); c.prefetched[key] == nil {
+		r.scope, c.prefetched[key], c.queue = scope, r, append(c.queue, r)
+	}
+	return nil
+}
+
+// Invalidate drops the prefetched answers of a scope.
+func (c *Conn) Invalidate(scope any) {
+	maps.DeleteFunc(c.prefetched, func(_ string, r *request) bool { return r.scope == scope })
+}
+
+func (c *Conn) takePrefetched(like *request) *request {
+	if len(c.prefetched) == 0 {
+		return nil
+	}
+	key := like.key()
+	r := c.prefetched[key]
+	delete(c.prefetched, key)
+	return r
+}
+
+// RoundTrips counts the batches that were sent. Connecting and the first use of a statement take more.
+func (c *Conn) RoundTrips() int { return c.roundTrips }
+
+// Reset rolls back what is not committed. Where that fails it disconnects, which has the same effect.
+func (c *Conn) Reset(ctx context.Context) {
+	c.queue, c.failed = nil, nil
+	clear(c.prefetched)
+	if c.idle() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	c.roundTrips++
+	if _, err := c.pg.Exec(ctx, "ROLLBACK"); err != nil {
+		c.disconnect(ctx)
+	}
+}
+
+// ResetSession implements driver.SessionResetter.
+func (c *Conn) ResetSession(ctx context.Context) error {
+	c.Reset(ctx)
+	return nil
+}
+
+// Close implements driver.Conn.
+func (c *Conn) Close() error {
+	c.disconnect(context.Background())
+	return nil
+}
+
+func (c *Conn) disconnect(ctx context.Context) {
+	if c.pg == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = c.pg.Close(ctx) // the socket is closed in any case
+	c.pg = nil
+}
+
+func (c *Conn) idle() bool { return c.pg == nil || c.pg.PgConn().TxStatus() == 'I' }
+
+// flush sends the queue in one round trip.
+func (c *Conn) flush(ctx context.Context) error {
+	if c.failed != nil {
+		return c.failed
+	}
+	requests := mergeInserts(c.queue)
+	c.queue = nil
+	limited, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	// A pooled connection may have died with an earlier server. Between transactions nothing is lost with it.
+	retry := c.pg != nil && c.idle() && !slices.ContainsFunc(requests, func(r *request) bool { return r.once })
+	err := c.send(limited, requests)
+	if err != nil && retry && c.pg == nil && limited.Err() == nil {
+		err = c.send(limited, requests)
+	}
+	switch {
+	case err == nil:
+	case ctx.Err() != nil:
+		c.failed = ctx.Err()
+	case limited.Err() != nil:
+		c.failed = classify(fmt.Errorf("no answer within %v", c.timeout), true)
+	default:
+		c.failed = classify(err, c.pg == nil)
+	}
+	return c.failed
+}
+
+func (c *Conn) send(ctx context.Context, requests []*request) error {
+	if c.pg == nil {
+		cfg, err := c.cfg.load()
+		if err != nil {
+			return err
+		}
+		if c.pg, err = pgx.ConnectConfig(ctx, cfg); err != nil {
+			return err
+		}
+	}
+	var batch pgx.Batch
+	for _, r := range requests {
+		batch.Queue(c.translate(r), r.args...).Query(r.read)
+	}
+	c.roundTrips++
+	err := c.pg.SendBatch(ctx, &batch).Close()
+	if err != nil && c.pg.IsClosed() {
+		c.pg = nil
+	}
+	return err
+}
+
+func (r *request) read(from pgx.Rows) (err error) {
+	r.rows = rows{}
+	for from.Next() {
+		if r.rows.columns == nil {
+			for _, f := range from.FieldDescriptions() {
+				r.rows.columns = append(r.rows.columns, f.Name)
+			}
+		}
+		row, err := from.Values()
+		if err != nil {
+			return err
+		}
+		r.rows.values = append(r.rows.values, row)
+	}
+	if err := from.Err(); err != nil {
+		return fmt.Errorf("%.40q: %w", r.query, err)
+	}
+	r.done, r.affected = true, from.CommandTag().RowsAffected()
+	return nil
+}
+
+// maxTranslated bounds the cache of translations: the filters of lists combine into very many statements.
+const maxTranslated = 512
+
+func (c *Conn) translate(r *request) string {
+	key := statementKey{r.query, r.tuples}
+	query, known := c.translated[key]
+	if !known {
+		if len(c.translated) >= maxTranslated {
+			clear(c.translated)
+		}
+		query = Translate(repeatTuple(r.query, r.tuples))
+		c.translated[key] = query
+	}
+	return query
+}
+
+// maxTuples bounds the rows of one INSERT. Sizes are powers of two, so that few statements are prepared.
+const maxTuples = 32
+
+// mergeInserts turns each run of plain INSERTs into multi-row ones, because the server sets up constraints and indexes
+// once per statement. Rows of one statement keep their order, and none passes a statement of another kind.
+func mergeInserts(queue []*request) (merged []*request) {
+	var run [][]*request // grouped by statement
+	endRun := func() {
+		for _, same := range run {
+			for len(same) > 0 {
+				r := &request{query: same[0].query, tuples: min(maxTuples, 1<<(bits.Len(uint(len(same)))-1))}
+				for _, one := range same[:r.tuples] {
+					r.args = append(r.args, one.args...)
+				}
+				merged, same = append(merged, r), same[r.tuples:]
+			}
+		}
+		run = nil
+	}
+	for _, r := range queue {
+		if r.tuples == 0 {
+			endRun()
+			merged = append(merged, r)
+		} else if i := slices.IndexFunc(run, func(same []*request) bool { return same[0].query == r.query }); i >= 0 {
+			run[i] = append(run[i], r)
+		} else {
+			run = append(run, []*request{r})
+		}
+	}
+	endRun()
+	return merged
+}

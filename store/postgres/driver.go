@@ -1,0 +1,138 @@
+package postgres
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/jackc/pgx/v5/stdlib"
+)
+
+// Open returns a pool of at most conns connections, each a *Conn. It connects on first use. timeout bounds one round
+// trip. Errors of the pool wrap inspection.ErrNotReady where a retry may succeed, and inspection.ErrInvalid where the
+// server refuses the data.
+func Open(cfg Config, conns int, timeout time.Duration) *sql.DB {
+	db := sql.OpenDB(connector{cfg, timeout})
+	db.SetMaxOpenConns(conns)
+	db.SetMaxIdleConns(conns)
+	return db
+}
+
+// migrationLock is the key of the advisory lock that Migrate holds: "assay" in ASCII.
+const migrationLock = 0x6173736179
+
+// Migrate calls fn with a connection that does not translate, while no other node is in Migrate.
+func Migrate(ctx context.Context, cfg Config, fn func(*sql.DB) error) error {
+	pc, err := cfg.load()
+	if err != nil {
+		return err
+	}
+	pc.RuntimeParams["lock_timeout"] = "0" // another node's migration may take long
+	pc.RuntimeParams["idle_in_transaction_session_timeout"] = "1min"
+	db := stdlib.OpenDB(*pc)
+	defer func() { _ = db.Close() }() // releases the lock
+	db.SetMaxOpenConns(1)
+	if _, err := db.ExecContext(ctx, "SELECT pg_advisory_lock($1)", int64(migrationLock)); err != nil {
+		return classify(err, true)
+	}
+	return fn(db)
+}
+
+type connector struct {
+	cfg     Config
+	timeout time.Duration
+}
+
+func (c connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
+
+func (c connector) Connect(context.Context) (driver.Conn, error) {
+	return &Conn{connector: c, translated: map[statementKey]string{}, prefetched: map[string]*request{}}, nil
+}
+
+// Prepare implements driver.Conn. pgx prepares a statement when it first runs, and caches it.
+func (c *Conn) Prepare(query string) (driver.Stmt, error) { return statement{c, query}, nil }
+
+// Begin implements driver.Conn and always fails: Queue a BEGIN, which costs no round trip.
+func (c *Conn) Begin() (driver.Tx, error) {
+	return nil, fmt.Errorf("sql.Tx: %w: queue a BEGIN", errors.ErrUnsupported)
+}
+
+// QueryContext implements driver.QueryerContext. It answers from Prefetch, or sends the queue and the query.
+func (c *Conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	r, err := newRequest(query, values(args))
+	if err != nil {
+		return nil, err
+	}
+	if known := c.takePrefetched(r); known != nil {
+		r = known
+	} else {
+		c.queue = append(c.queue, r)
+	}
+	if !r.done {
+		err = c.flush(ctx)
+	}
+	return &r.rows, err
+}
+
+// ExecContext implements driver.ExecerContext. It sends the queue and the statement.
+func (c *Conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	r, err := newRequest(query, values(args))
+	if err != nil {
+		return nil, err
+	}
+	r.once = true
+	c.queue = append(c.queue, r)
+	err = c.flush(ctx)
+	return driver.RowsAffected(r.affected), err
+}
+
+func values(args []driver.NamedValue) []any {
+	out := make([]any, len(args))
+	for i, a := range args {
+		out[i] = a.Value
+	}
+	return out
+}
+
+type statement struct {
+	conn  *Conn
+	query string
+}
+
+func (statement) Close() error                               { return nil }
+func (statement) NumInput() int                              { return -1 }
+func (statement) Exec([]driver.Value) (driver.Result, error) { return nil, errors.ErrUnsupported }
+func (statement) Query([]driver.Value) (driver.Rows, error)  { return nil, errors.ErrUnsupported }
+
+func (s statement) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+	return s.conn.QueryContext(ctx, s.query, args)
+}
+
+// rows are the complete answer to a query. They do not hold the connection, so a caller may nest queries as in SQLite.
+type rows struct {
+	columns []string
+	values  [][]any
+}
+
+func (r *rows) Columns() []string { return r.columns }
+func (r *rows) Close() error      { return nil }
+
+func (r *rows) Next(dest []driver.Value) (err error) {
+	if len(r.values) == 0 {
+		return io.EOF
+	}
+	for i, v := range r.values[0] {
+		if s, ok := v.(string); ok && isEscaped(s) {
+			v = unescape(s)
+		}
+		if dest[i], err = driver.DefaultParameterConverter.ConvertValue(v); err != nil {
+			return fmt.Errorf("column %s: %w", r.columns[i], err)
+		}
+	}
+	r.values = r.values[1:]
+	return nil
+}
