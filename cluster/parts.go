@@ -92,6 +92,7 @@ func (r *Results) collect(ctx context.Context, line, station, serial string) (pa
 		defer mu.Unlock()
 		if m := resp.GetPart(); m != nil {
 			p := proto.ToPart(m)
+			p.Restored = resp.GetRefusal() == string(inspection.RefusalRestored)
 			p.ClockSet = proto.ToDuration(resp.GetClockSet())
 			parts, at[o.Name] = append(parts, p), run{p.ID, p.Revision}
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -41,7 +42,8 @@ func (r *Results) placeOfWatch(cursor string, now time.Time) (place, error) {
 	if cursor == "" {
 		return p, nil
 	}
-	if n, err := strconv.ParseUint(cursor, 10, 63); err == nil {
+	revision, _, _ := strings.Cut(cursor, ".")
+	if n, err := strconv.ParseUint(revision, 10, 63); err == nil {
 		if p.At[r.name] = cursor; n == 0 {
 			p.Since = 0
 		}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +25,10 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	os.Setenv("HTTP_PROXY", "http://127.0.0.1:1") // net/http reads it once
+	goleak.VerifyTestMain(m)
+}
 
 var secrets = [][]byte{[]byte(strings.Repeat("s", 32))}
 
@@ -215,7 +219,7 @@ func TestAReplaySkipsNothingAndOutlivesTheNode(t *testing.T) {
 	m.has("A PASS", "B PASS", "A PASS", "B PASS", "C PASS")
 }
 
-func TestWhoFailsForLongIsToldOf(t *testing.T) {
+func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
 	s := open(t, t.TempDir())
 	for name, since := range map[string]time.Duration{"long": time.Hour, "short": time.Minute} {
 		at, err := s.Consumer(t.Context(), name)
@@ -235,8 +239,8 @@ func TestWhoFailsForLongIsToldOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w := o.Warnings(); len(w) != 1 || !strings.Contains(w[0], "webhook long") || !strings.Contains(w[0], "503") {
-		t.Errorf("got warnings %q, want one of the webhook that fails for an hour", w)
+	if w := o.Warnings(t.Context()); len(w) != 2 || !strings.Contains(w[0], "webhook long") || !strings.Contains(w[0], "503") {
+		t.Errorf("got warnings %q, want one of each webhook that fails", w)
 	}
 	families, err := reg.Gather()
 	if err != nil {
@@ -254,33 +258,6 @@ func TestWhoFailsForLongIsToldOf(t *testing.T) {
 		return
 	}
 	t.Error("no metric tells who fails")
-}
-
-// TestOnlyTheMessageThatIsRefusedIsSetAside: three tries, then the others go on. A redirect is followed to nobody.
-func TestOnlyTheMessageThatIsRefusedIsSetAside(t *testing.T) {
-	s, m := open(t, t.TempDir()), newMES(t)
-	redirects := 0
-	m.set(func(serial string) int {
-		switch {
-		case serial == "BAD":
-			return http.StatusUnprocessableEntity
-		case serial == "MOVED" && redirects < 5:
-			redirects++
-			return http.StatusFound
-		}
-		return http.StatusOK
-	})
-	o, _ := outbox(t, s, m, inspection.PartQuery{})
-	record(t, s, "BAD", inspection.Pass)
-	record(t, s, "MOVED", inspection.Pass)
-	record(t, s, "C", inspection.Pass)
-	m.has("MOVED PASS", "C PASS")
-	record(t, s, "D", inspection.Pass)
-	m.has("MOVED PASS", "C PASS", "D PASS")
-	all, err := o.Deliveries(t.Context())
-	if err != nil || all[0].Refused != 1 || !strings.Contains(all[0].Latest[0].Error, "422") || m.tries["BAD"] != 3 {
-		t.Errorf("got %+v after %d tries, %v; want one part set aside after 3", all, m.tries["BAD"], err)
-	}
 }
 
 func TestAConsumerGoesOnWhereItWas(t *testing.T) {

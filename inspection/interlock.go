@@ -12,6 +12,7 @@ type Refusal string
 // The refusals, in the order in which they are looked for.
 const (
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // nobody measured the part at this station
+	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
 	RefusalOld          Refusal = "OLD"           // it was not measured again since
 	RefusalRecipe       Refusal = "RECIPE"        // it was judged by another recipe
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
@@ -40,6 +41,9 @@ func MayPass(latest *Part, terms PassageTerms) Passage {
 	switch {
 	case latest == nil:
 		return no(RefusalNotInspected, "the part was not inspected at this station")
+	case latest.Restored:
+		return no(RefusalRestored, "the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
+			"measure it again in a new run, or ask an admin for 'assay release'")
 	case latest.Replaced:
 		return no(RefusalOld, "run %d of the part was replaced by a later one", latest.Run)
 	case !terms.Since.IsZero() && !latest.First.After(terms.Since):

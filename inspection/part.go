@@ -46,6 +46,7 @@ type Part struct {
 	Complete bool        // every view that was asked for is there
 	Closed   bool        // it is not complete, and no more is waited for
 	Replaced bool        // the part was measured again: a later run counts
+	Restored bool        // the run began before a restore and was not released; set for the interlock only
 	Asked    []string    // the views that the frames' recipes ask for
 	Views    []ViewTally // those that are there, in the order of their coming
 
@@ -211,6 +212,7 @@ func JoinRuns(runs []Part) (joined Part) {
 
 // Merge counts the frames of another part, which turned out to be of the same run, in this one.
 func (p *Part) Merge(r Part) {
+	p.Restored = p.Restored || r.Restored
 	p.Last, p.ClockSet = later(p.Last, r.Last), max(p.ClockSet, r.ClockSet)
 	for _, other := range [...]string{r.Recipe, r.OtherRecipe} {
 		if p.OtherRecipe == "" && other != p.Recipe {

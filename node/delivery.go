@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -19,17 +20,18 @@ import (
 
 // DeliveryConfig says who is told of parts.
 type DeliveryConfig struct {
-	Webhooks Webhooks `koanf:"webhooks" doc:"Who is told of each part by POST: [{name: mes, url: \"http://127.0.0.1:9000/parts\", secret_file: mes.secret}]. The file holds one secret a line (openssl rand -base64 32); with two lines both sign. line, station, lot, work_order, product, recipe and verdicts limit what is sent."`
+	Webhooks Webhooks `koanf:"webhooks" doc:"Who is told of each part by POST: [{name: mes, url: \"http://127.0.0.1:9000/parts\", secret_file: mes.secret}]. The file holds one secret a line (openssl rand -base64 32); with two lines both sign. ca_file names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line, station, lot, work_order, product, recipe and verdicts limit what is sent."`
 }
 
 // Webhooks are addresses that are told of parts.
 type Webhooks []WebhookConfig
 
-// WebhookConfig is one of them. Empty fields after SecretFile do not limit.
+// WebhookConfig is one of them. Empty fields after CAFile do not limit.
 type WebhookConfig struct {
 	Name       string   `koanf:"name" json:"name"`
 	URL        string   `koanf:"url" json:"url"`
 	SecretFile string   `koanf:"secret_file" json:"secret_file"`
+	CAFile     string   `koanf:"ca_file" json:"ca_file,omitempty"`
 	Line       string   `koanf:"line" json:"line,omitempty"`
 	Station    string   `koanf:"station" json:"station,omitempty"`
 	Lot        string   `koanf:"lot" json:"lot,omitempty"`
@@ -77,6 +79,16 @@ func (w WebhookConfig) webhook() (hook delivery.Webhook, err error) {
 	}}
 	if hook.Secrets, err = proto.ParseSecrets(file); err != nil {
 		return hook, fmt.Errorf("secret_file %s: %w", w.SecretFile, err)
+	}
+	if w.CAFile != "" {
+		pem, err := os.ReadFile(w.CAFile)
+		if err != nil {
+			return hook, fmt.Errorf("ca_file: %w", err)
+		}
+		hook.RootCAs = x509.NewCertPool()
+		if !hook.RootCAs.AppendCertsFromPEM([]byte(strings.TrimPrefix(string(pem), "\ufeff"))) {
+			return hook, fmt.Errorf("ca_file %s holds no certificate: export the CA's certificate as PEM (Base-64)", w.CAFile)
+		}
 	}
 	for _, name := range w.Verdicts {
 		v, err := inspection.ParseVerdict(strings.ToUpper(name))

@@ -375,6 +375,7 @@ type Deps struct {
 	Results      Results
 	Parts        Parts
 	Deliveries   Deliveries
+	Releases     Releases // nil: no part is ever held
 	JobOrders    JobOrders
 	Images       Images
 	OwnResults   Results // what this node recorded itself, where Results are those of a cluster; nil: Results

@@ -183,6 +183,9 @@ func (s *Server) routeParts(mux *router) {
 	mux.Handle("POST /v1/parts/{id}/dispositions", withBody(s, "operator and words", func(r *http.Request, body *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
 		return s.disposePart(r.Context(), body)
 	}))
+	mux.Handle("POST /v1/releases", withBody(s, "reason, and serials or all", func(r *http.Request, body *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
+		return s.releaseParts(r.Context(), body)
+	}))
 	mux.HandleFunc("GET /v1/parts", s.handleParts)
 	mux.HandleFunc("GET /v1/parts/{id}", func(w http.ResponseWriter, r *http.Request) {
 		resp, err := s.part(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})

@@ -65,9 +65,12 @@ func (s *Store) SaveConsumer(ctx context.Context, c Consumer) error {
 	return nil
 }
 
-// SetAside keeps what a consumer refused. The same one again changes nothing.
+// SetAside keeps what a consumer refused. It replaces what was kept of the same part.
 func (s *Store) SetAside(ctx context.Context, a SetAside) error {
 	err := s.w.transact(ctx, func(t *tx) error {
+		if err := t.clearSetAside(a); err != nil {
+			return err
+		}
 		_, err := t.exec("INSERT INTO set_aside (consumer, part, revision, error, at) VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO NOTHING",
 			a.Consumer, string(a.Part), int64(a.Revision), a.Error, a.At.UnixMicro())
 		return err
@@ -78,9 +81,41 @@ func (s *Store) SetAside(ctx context.Context, a SetAside) error {
 	return nil
 }
 
+// ClearSetAside forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
+func (s *Store) ClearSetAside(ctx context.Context, a SetAside) error {
+	if err := s.w.transact(ctx, func(t *tx) error { return t.clearSetAside(a) }); err != nil {
+		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
+	}
+	return nil
+}
+
+func (t *tx) clearSetAside(a SetAside) error {
+	_, err := t.exec("DELETE FROM set_aside WHERE consumer = ?1 AND part = ?2 AND revision <= ?3", a.Consumer, string(a.Part), int64(a.Revision))
+	return err
+}
+
+// SetAsideAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
+func (s *Store) SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) (page []SetAside, err error) {
+	err = s.snapshot(ctx, s.asks, func(q querier) error {
+		page, err = readSetAside(ctx, q, "AND part > ?2 ORDER BY part LIMIT ?3", consumer, string(after), limit)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: what %s refused: %w", consumer, err)
+	}
+	return page, nil
+}
+
+func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]SetAside, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (a SetAside, err error) {
+		err = rows.Scan(&a.Consumer, &a.Part, &a.Revision, &a.Error, timeColumn{&a.At})
+		return a, err
+	}, "SELECT consumer, part, revision, error, at FROM set_aside WHERE consumer = ?1 "+terms, args...)
+}
+
 // Refused returns how much a consumer refused, and the latest of it.
 func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []SetAside, err error) {
-	err = s.snapshot(ctx, s.asks, func(q querier) error {
+	err = s.snapshot(ctx, s.own, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM set_aside WHERE consumer = ?1", consumer)
 		if err != nil {
 			return err
@@ -88,11 +123,7 @@ func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []S
 		if err := one(rows, &n); err != nil || n == 0 {
 			return err
 		}
-		latest, err = readAll(ctx, q, func(rows *sql.Rows) (SetAside, error) {
-			a := SetAside{Consumer: consumer}
-			err := rows.Scan(&a.Part, &a.Revision, &a.Error, timeColumn{&a.At})
-			return a, err
-		}, "SELECT part, revision, error, at FROM set_aside WHERE consumer = ?1 ORDER BY at DESC LIMIT ?2", consumer, maxSetAside)
+		latest, err = readSetAside(ctx, q, "ORDER BY revision DESC LIMIT ?2", consumer, maxSetAside)
 		return err
 	})
 	if err != nil {

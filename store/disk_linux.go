@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -38,4 +39,31 @@ func networkFS(path string) string {
 		return "9p"
 	}
 	return ""
+}
+
+// fileID returns what tells a file from its copies: inode and time of birth. Both outlast a rename, a change of owner, a
+// reboot and a mount elsewhere. It is empty on file systems that are not known to keep them.
+func fileID(path string) string {
+	var fs unix.Statfs_t
+	var st unix.Statx_t
+	const wanted, zfsMagic = unix.STATX_INO | unix.STATX_BTIME, 0x2fc12fc1
+	if unix.Statfs(path, &fs) != nil || unix.Statx(unix.AT_FDCWD, path, 0, wanted, &st) != nil || st.Mask&wanted != wanted {
+		return ""
+	}
+	switch uint32(fs.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.TMPFS_MAGIC,
+		unix.OVERLAYFS_SUPER_MAGIC, zfsMagic:
+		return fmt.Sprintf("%d %d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec)
+	}
+	return ""
+}
+
+// syncFileSystem makes all files on dir's file system durable with one wait.
+func syncFileSystem(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	return unix.Syncfs(int(d.Fd()))
 }

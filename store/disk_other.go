@@ -19,3 +19,9 @@ func diskFree(string) (int64, error) {
 }
 
 func networkFS(string) string { return "" }
+
+func fileID(string) string { return "" }
+
+func syncFileSystem(string) error {
+	return fmt.Errorf("%w: the store runs on Linux only", inspection.ErrUnavailable)
+}

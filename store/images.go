@@ -30,6 +30,8 @@ type ImagesConfig struct {
 	MinFree     int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
 	Ballast     int64         // bytes of a file that is given up when the disk is so full that no image can be; 0 means 8 MiB
 	RetainEvery time.Duration // how often retention looks; 0 means a minute
+
+	Monotonic func() time.Duration // time since any fixed moment, by which images age; nil means the monotonic clock
 }
 
 func (c ImagesConfig) withDefaults() ImagesConfig {
@@ -44,6 +46,10 @@ func (c ImagesConfig) withDefaults() ImagesConfig {
 	}
 	if c.RetainEvery == 0 {
 		c.RetainEvery = time.Minute
+	}
+	if c.Monotonic == nil {
+		start := time.Now()
+		c.Monotonic = func() time.Duration { return time.Since(start) }
 	}
 	return c
 }
@@ -95,9 +101,11 @@ type Images struct {
 	shed chan struct{} // one token: retention should look now
 
 	retaining chan struct{} // holds a token while Retain runs
-	clock     clock         // guarded by retaining
+	clock     ageClock      // guarded by retaining
 	room      room
 	growth    growth
+
+	clockInDoubt atomic.Bool
 
 	serial    atomic.Uint64 // of temporary files
 	keptBytes atomic.Int64  // written and marked since the start
@@ -120,7 +128,7 @@ func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger
 	im := &Images{
 		cfg: cfg.withDefaults(), store: s, log: log, dir: filepath.Join(s.cfg.Dir, imagesDir),
 		work: make(chan struct{}, 1), shed: make(chan struct{}, 1),
-		retaining: make(chan struct{}, 1), done: make(chan struct{}), clock: newClock(s.cfg.Now()),
+		retaining: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	im.budgetEnd.Store(math.MaxInt64) // until retention has looked, which it does first
 	var err error

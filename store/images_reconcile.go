@@ -101,10 +101,9 @@ func (im *Images) checkFiles(ctx context.Context, started time.Time) {
 
 func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
 	for rank := range 3 {
-		received, n := int64(-1<<62), int64(0)
+		var n int64
 		for {
-			rows, err := im.store.readImages(ctx, fmt.Sprintf(`image_state = 'kept' AND shed_rank = ?1 AND (received, n) > (?2, ?3)
-				ORDER BY received, n LIMIT %d`, reconcileBatch), rank, received, n)
+			rows, err := im.store.readImages(ctx, "image_state = 'kept' AND shed_rank = ?1 AND n > ?2 ORDER BY n LIMIT ?3", rank, n, reconcileBatch)
 			if err != nil {
 				return lost, err
 			}
@@ -125,8 +124,7 @@ func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
 				}
 				lost += len(marks)
 			}
-			last := rows[len(rows)-1]
-			received, n = last.received, last.n
+			n = rows[len(rows)-1].n
 		}
 	}
 	return lost, nil

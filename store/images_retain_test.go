@@ -2,9 +2,6 @@ package store_test
 
 import (
 	"log/slog"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,123 +11,6 @@ import (
 	"github.com/assay-vision/assay/store"
 	"github.com/assay-vision/assay/store/storetest"
 )
-
-func TestImagesRetentionByAge(t *testing.T) {
-	dir := t.TempDir()
-	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
-	s, err := store.Open(t.Context(), store.Config{Dir: dir, Now: func() time.Time { return now }}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close() })
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, PassDays: 7, Days: 90, RetainEvery: time.Hour})
-	want := map[uint64]inspection.ImageState{}
-	for i, c := range []struct {
-		verdict   inspection.Verdict
-		simulated bool
-		days      int
-		want      inspection.ImageState
-	}{
-		{inspection.Pass, false, 6, inspection.ImageKept}, {inspection.Pass, false, 8, inspection.ImageShed},
-		{inspection.Fail, false, 8, inspection.ImageKept}, {inspection.Fail, false, 91, inspection.ImageShed},
-		{inspection.Fail, true, 8, inspection.ImageShed}, {inspection.Undetermined, false, 89, inspection.ImageKept},
-	} {
-		seq := uint64(i + 1)
-		want[seq] = c.want
-		im.Keep(withImage(t, s, seq, c.verdict, 100, func(e *inspection.Entry) {
-			e.Received, e.Frame.Simulated = now.AddDate(0, 0, -c.days), c.simulated
-		}))
-		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
-	}
-	if err := im.Retain(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	for seq, want := range want {
-		if got := state(t, s, seq); got != want {
-			t.Errorf("image %d: got %s, want %s", seq, got, want)
-		}
-	}
-	if got := files(t, dir); len(got) != 3 {
-		t.Errorf("files are %v, want 3", got)
-	}
-	noKeptWithoutBytes(t, s, im)
-}
-
-// A clock that jumps forward makes no image older; one that is right again, or was so at the start, does.
-func TestImagesDoNotAgeByAJumpOfTheClock(t *testing.T) {
-	start := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
-	var ahead atomic.Int64 // days
-	now := func() time.Time { return start.AddDate(0, 0, int(ahead.Load())) }
-	s, err := store.Open(t.Context(), store.Config{Dir: t.TempDir(), Now: now}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close() })
-	var log lines
-	cfg := store.ImagesConfig{SyncEvery: time.Millisecond, PassDays: 7, Days: 90, RetainEvery: time.Hour}
-	images := func() *store.Images {
-		im, err := store.NewImages(t.Context(), cfg, s, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return im
-	}
-	im := images()
-	for seq, v := range map[uint64]inspection.Verdict{1: inspection.Fail, 2: inspection.Pass, 3: inspection.Pass} {
-		im.Keep(withImage(t, s, seq, v, 100, func(e *inspection.Entry) {
-			if e.Received = start; seq == 3 {
-				e.Received = start.AddDate(0, 0, -8)
-			}
-		}))
-		until(t, "image to be settled", func() bool { return state(t, s, seq) != inspection.ImagePending })
-	}
-	look := func(days int64, want ...inspection.ImageState) {
-		t.Helper()
-		ahead.Store(days)
-		if err := im.Retain(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		for i, want := range want {
-			if got := state(t, s, uint64(i+1)); got != want {
-				t.Errorf("clock %d days ahead: image %d is %s, want %s", days, i+1, got, want)
-			}
-		}
-	}
-	kept, shed := inspection.ImageKept, inspection.ImageShed
-	look(200, kept, kept, shed) // the third is too old by any clock
-	look(200, kept, kept, shed)
-	if got := strings.Count(log.String(), "the clock went forward"); got != 1 {
-		t.Errorf("the log says %d times that the clock went forward, want once:\n%s", got, log.String())
-	}
-	look(0, kept, kept, shed)
-	if err := im.Close(); err != nil {
-		t.Fatal(err)
-	}
-	ahead.Store(20) // the plant stood still for so long
-	im = images()
-	look(20, kept, shed, shed)
-	if err := im.Close(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// lines is a log.
-type lines struct {
-	mu sync.Mutex
-	b  strings.Builder
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
 
 func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 	dir := t.TempDir()

@@ -111,8 +111,8 @@ func TestListsWalkAnIndex(t *testing.T) {
 		}
 	}
 	for name, terms := range map[string]string{
-		"pending": "image_state = 'pending' ORDER BY n LIMIT 5", "room": "image_state = 'kept' ORDER BY shed_rank, received, n LIMIT 5",
-		"age": "image_state = 'kept' AND shed_rank = 1 AND received < 5 ORDER BY received, n LIMIT 5",
+		"pending": "image_state = 'pending' ORDER BY n LIMIT 5", "room": "image_state = 'kept' ORDER BY shed_rank, n LIMIT 5",
+		"age": strings.ReplaceAll(expired, "?", ""),
 	} {
 		plan := explain(t, s, "SELECT id, image_size FROM results WHERE "+terms, nil)
 		if !strings.Contains(plan, "INDEX results_") || strings.Contains(plan, "TEMP B-TREE") {

@@ -68,6 +68,7 @@ func newRoot() *cobra.Command {
 	usage.CheckFlags(root)
 	root.AddCommand(a.streamCommand(), a.evalCommand(), a.renderCommand(), a.benchCommand(), a.demoCommand(),
 		a.resultsCommand(), a.partsCommand(), a.interlockCommand(), a.jobCommand(), a.deliveriesCommand(), a.receiveCommand(), a.modelsCommand(), a.recipesCommand(), a.statusCommand(), a.clusterCommand(), a.keysCommand(), a.usersCommand(), a.certsCommand(), versionCommand())
+	root.AddCommand(a.releaseCommand())
 	return root
 }
 

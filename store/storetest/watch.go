@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -109,11 +110,12 @@ func watchResumes(t *testing.T, s Store) {
 	if last := got[6]; last.Effective.Verdict != inspection.Fail || len(last.Judgements) != 2 {
 		t.Errorf("the change: got %s of %d judgements, want FAIL of 2", last.Effective.Verdict, len(last.Judgements))
 	}
-	ahead, err := strconv.Atoi(cursor)
+	revision, history, _ := strings.Cut(cursor, ".")
+	ahead, err := strconv.Atoi(revision)
 	if err != nil {
 		t.Fatalf("cursor %q: %v", cursor, err)
 	}
-	for _, bad := range []string{strconv.Itoa(ahead + 1), "x", "-1"} {
+	for _, bad := range []string{strconv.Itoa(ahead+1) + "." + history, revision + ".OTHER", "x", "-1"} {
 		if _, _, err := collect(t.Context(), s, bad, inspection.Query{}, 1); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("cursor %q: got %v, want ErrInvalid", bad, err)
 		}

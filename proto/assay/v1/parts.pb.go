@@ -1154,7 +1154,7 @@ type MayPassResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Nothing but true means yes.
 	Yes bool `protobuf:"varint,1,opt,name=yes,proto3" json:"yes,omitempty"`
-	// Why not: NOT_INSPECTED, OLD, RECIPE, VERDICT or INCOMPLETE; empty with yes.
+	// Why not: NOT_INSPECTED, RESTORED, OLD, RECIPE, VERDICT or INCOMPLETE; empty with yes.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The same in a sentence for a person.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
@@ -1240,6 +1240,104 @@ func (x *MayPassResponse) GetClockSet() *durationpb.Duration {
 	return nil
 }
 
+type ReleasePartsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1000. Give either these or all.
+	Serials []string `protobuf:"bytes,1,rep,name=serials,proto3" json:"serials,omitempty"`
+	All     bool     `protobuf:"varint,2,opt,name=all,proto3" json:"all,omitempty"`
+	// How it is known that the parts did not fail after the backup. Required; recorded with the caller's name.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleasePartsRequest) Reset() {
+	*x = ReleasePartsRequest{}
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleasePartsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleasePartsRequest) ProtoMessage() {}
+
+func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
+func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ReleasePartsRequest) GetSerials() []string {
+	if x != nil {
+		return x.Serials
+	}
+	return nil
+}
+
+func (x *ReleasePartsRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *ReleasePartsRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type ReleasePartsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleasePartsResponse) Reset() {
+	*x = ReleasePartsResponse{}
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleasePartsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleasePartsResponse) ProtoMessage() {}
+
+func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
+func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+}
+
 type ListDeliveriesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1248,7 +1346,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1358,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1371,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
 type ListDeliveriesResponse struct {
@@ -1285,7 +1383,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1395,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1408,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -1324,14 +1422,14 @@ func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
 type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Without what may be secret in it.
+	// Scheme, host and port only: path and query may be secret.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// Parts that it has still to hear of, those that its filter leaves out among them.
 	Behind int32 `protobuf:"varint,3,opt,name=behind,proto3" json:"behind,omitempty"`
 	// Absent while it takes what it is sent.
 	FailingSince *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty"`
 	LastError    string                 `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// How many states of parts it refused to take, and the latest of them.
+	// How many parts are set aside and tried again, and the latest of them.
 	Refused       int32          `protobuf:"varint,6,opt,name=refused,proto3" json:"refused,omitempty"`
 	LatestRefused []*RefusedPart `protobuf:"bytes,7,rep,name=latest_refused,json=latestRefused,proto3" json:"latest_refused,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1340,7 +1438,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1352,7 +1450,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1365,7 +1463,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Delivery) GetName() string {
@@ -1429,7 +1527,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1539,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1552,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -1496,7 +1594,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1606,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1619,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReplayRequest) GetName() string {
@@ -1546,7 +1644,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1558,7 +1656,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1571,7 +1669,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
@@ -1678,7 +1776,12 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\"\n" +
 	"\x04part\x18\x04 \x01(\v2\x0e.assay.v1.PartR\x04part\x126\n" +
 	"\banswered\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\banswered\x126\n" +
-	"\tclock_set\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bclockSet\"\x17\n" +
+	"\tclock_set\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bclockSet\"Y\n" +
+	"\x13ReleasePartsRequest\x12\x18\n" +
+	"\aserials\x18\x01 \x03(\tR\aserials\x12\x10\n" +
+	"\x03all\x18\x02 \x01(\bR\x03all\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x16\n" +
+	"\x14ReleasePartsResponse\"\x17\n" +
 	"\x15ListDeliveriesRequest\"L\n" +
 	"\x16ListDeliveriesResponse\x122\n" +
 	"\n" +
@@ -1701,7 +1804,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\"\x10\n" +
-	"\x0eReplayResponse2\xc2\x04\n" +
+	"\x0eReplayResponse2\x91\x05\n" +
 	"\vPartService\x12>\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\x12D\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\x12I\n" +
@@ -1709,7 +1812,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"WatchParts\x12\x1b.assay.v1.WatchPartsRequest\x1a\x1c.assay.v1.WatchPartsResponse0\x01\x12>\n" +
 	"\aMayPass\x12\x18.assay.v1.MayPassRequest\x1a\x19.assay.v1.MayPassResponse\x12D\n" +
 	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\x12J\n" +
-	"\vDisposePart\x12\x1c.assay.v1.DisposePartRequest\x1a\x1d.assay.v1.DisposePartResponse\x12S\n" +
+	"\vDisposePart\x12\x1c.assay.v1.DisposePartRequest\x1a\x1d.assay.v1.DisposePartResponse\x12M\n" +
+	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\x12S\n" +
 	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\x12;\n" +
 	"\x06Replay\x12\x17.assay.v1.ReplayRequest\x1a\x18.assay.v1.ReplayResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -1725,7 +1829,7 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 	return file_assay_v1_parts_proto_rawDescData
 }
 
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(*Part)(nil),                   // 0: assay.v1.Part
 	(*PartView)(nil),               // 1: assay.v1.PartView
@@ -1742,62 +1846,66 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*DisposePartResponse)(nil),    // 12: assay.v1.DisposePartResponse
 	(*MayPassRequest)(nil),         // 13: assay.v1.MayPassRequest
 	(*MayPassResponse)(nil),        // 14: assay.v1.MayPassResponse
-	(*ListDeliveriesRequest)(nil),  // 15: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 16: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),               // 17: assay.v1.Delivery
-	(*RefusedPart)(nil),            // 18: assay.v1.RefusedPart
-	(*ReplayRequest)(nil),          // 19: assay.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 20: assay.v1.ReplayResponse
-	(Verdict)(0),                   // 21: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
-	(*Word)(nil),                   // 23: assay.v1.Word
-	(*durationpb.Duration)(nil),    // 24: google.protobuf.Duration
+	(*ReleasePartsRequest)(nil),    // 15: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),   // 16: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),  // 17: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil), // 18: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),               // 19: assay.v1.Delivery
+	(*RefusedPart)(nil),            // 20: assay.v1.RefusedPart
+	(*ReplayRequest)(nil),          // 21: assay.v1.ReplayRequest
+	(*ReplayResponse)(nil),         // 22: assay.v1.ReplayResponse
+	(Verdict)(0),                   // 23: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
+	(*Word)(nil),                   // 25: assay.v1.Word
+	(*durationpb.Duration)(nil),    // 26: google.protobuf.Duration
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	21, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	23, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	1,  // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	22, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
-	22, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
-	22, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
-	21, // 5: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	21, // 6: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	22, // 7: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	22, // 8: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	24, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
+	24, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
+	24, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
+	23, // 5: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	23, // 6: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	24, // 7: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	24, // 8: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
 	0,  // 9: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
 	2,  // 10: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
 	0,  // 11: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
 	2,  // 12: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
 	0,  // 13: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
 	0,  // 14: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	23, // 15: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
+	25, // 15: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
 	0,  // 16: assay.v1.DisposePartResponse.part:type_name -> assay.v1.Part
-	22, // 17: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
+	24, // 17: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
 	0,  // 18: assay.v1.MayPassResponse.part:type_name -> assay.v1.Part
-	22, // 19: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
-	24, // 20: assay.v1.MayPassResponse.clock_set:type_name -> google.protobuf.Duration
-	17, // 21: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	22, // 22: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	18, // 23: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	22, // 24: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	22, // 25: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
+	24, // 19: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
+	26, // 20: assay.v1.MayPassResponse.clock_set:type_name -> google.protobuf.Duration
+	19, // 21: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	24, // 22: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	20, // 23: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	24, // 24: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	24, // 25: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
 	3,  // 26: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
 	5,  // 27: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
 	7,  // 28: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
 	13, // 29: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
 	9,  // 30: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
 	11, // 31: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
-	15, // 32: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	19, // 33: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
-	4,  // 34: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	6,  // 35: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	8,  // 36: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	14, // 37: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
-	10, // 38: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	12, // 39: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
-	16, // 40: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	20, // 41: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
-	34, // [34:42] is the sub-list for method output_type
-	26, // [26:34] is the sub-list for method input_type
+	15, // 32: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	17, // 33: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	21, // 34: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
+	4,  // 35: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	6,  // 36: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	8,  // 37: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	14, // 38: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
+	10, // 39: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	12, // 40: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
+	16, // 41: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	18, // 42: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	22, // 43: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
+	35, // [35:44] is the sub-list for method output_type
+	26, // [26:35] is the sub-list for method input_type
 	26, // [26:26] is the sub-list for extension type_name
 	26, // [26:26] is the sub-list for extension extendee
 	0,  // [0:26] is the sub-list for field type_name
@@ -1816,7 +1924,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

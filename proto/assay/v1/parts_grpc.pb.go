@@ -25,6 +25,7 @@ const (
 	PartService_MayPass_FullMethodName        = "/assay.v1.PartService/MayPass"
 	PartService_SetSerial_FullMethodName      = "/assay.v1.PartService/SetSerial"
 	PartService_DisposePart_FullMethodName    = "/assay.v1.PartService/DisposePart"
+	PartService_ReleaseParts_FullMethodName   = "/assay.v1.PartService/ReleaseParts"
 	PartService_ListDeliveries_FullMethodName = "/assay.v1.PartService/ListDeliveries"
 	PartService_Replay_FullMethodName         = "/assay.v1.PartService/Replay"
 )
@@ -50,6 +51,9 @@ type PartServiceClient interface {
 	// Says the same words of each frame of a part. A missing view stays missing. Errors are those of ResultService.Dispose, and
 	// FAILED_PRECONDITION for a part of which no picture came.
 	DisposePart(ctx context.Context, in *DisposePartRequest, opts ...grpc.CallOption) (*DisposePartResponse, error)
+	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was
+	// not restored, NOT_FOUND for a serial without a run.
+	ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error)
 	// Who is told of parts, and how far each is.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
 	// Sends parts to one of them again. NOT_FOUND where nobody has the name.
@@ -133,6 +137,16 @@ func (c *partServiceClient) DisposePart(ctx context.Context, in *DisposePartRequ
 	return out, nil
 }
 
+func (c *partServiceClient) ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReleasePartsResponse)
+	err := c.cc.Invoke(ctx, PartService_ReleaseParts_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *partServiceClient) ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListDeliveriesResponse)
@@ -174,6 +188,9 @@ type PartServiceServer interface {
 	// Says the same words of each frame of a part. A missing view stays missing. Errors are those of ResultService.Dispose, and
 	// FAILED_PRECONDITION for a part of which no picture came.
 	DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error)
+	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was
+	// not restored, NOT_FOUND for a serial without a run.
+	ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error)
 	// Who is told of parts, and how far each is.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
 	// Sends parts to one of them again. NOT_FOUND where nobody has the name.
@@ -205,6 +222,9 @@ func (UnimplementedPartServiceServer) SetSerial(context.Context, *SetSerialReque
 }
 func (UnimplementedPartServiceServer) DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DisposePart not implemented")
+}
+func (UnimplementedPartServiceServer) ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReleaseParts not implemented")
 }
 func (UnimplementedPartServiceServer) ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveries not implemented")
@@ -334,6 +354,24 @@ func _PartService_DisposePart_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PartService_ReleaseParts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReleasePartsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PartServiceServer).ReleaseParts(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PartService_ReleaseParts_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PartServiceServer).ReleaseParts(ctx, req.(*ReleasePartsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PartService_ListDeliveries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListDeliveriesRequest)
 	if err := dec(in); err != nil {
@@ -396,6 +434,10 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DisposePart",
 			Handler:    _PartService_DisposePart_Handler,
+		},
+		{
+			MethodName: "ReleaseParts",
+			Handler:    _PartService_ReleaseParts_Handler,
 		},
 		{
 			MethodName: "ListDeliveries",

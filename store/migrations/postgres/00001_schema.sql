@@ -68,7 +68,7 @@ CREATE INDEX results_lot ON results (lot, received, n) WHERE lot <> '';
 CREATE INDEX results_work_order ON results (work_order, received, n) WHERE work_order <> '';
 CREATE INDEX results_open ON results (simulated, received, n) WHERE open = 1;
 CREATE INDEX results_pending ON results (image_node, n) WHERE image_state = 'pending';
-CREATE INDEX results_kept ON results (image_node, shed_rank, received, n) WHERE image_state = 'kept';
+CREATE INDEX results_kept ON results (image_node, shed_rank, n) WHERE image_state = 'kept';
 
 CREATE TABLE judgements (
     n               BIGINT PRIMARY KEY,
@@ -250,6 +250,42 @@ CREATE TABLE consumers (
     cursor        BIGINT NOT NULL,
     failing_since BIGINT,
     last_error    TEXT COLLATE "C" NOT NULL
+);
+
+CREATE TABLE histories (
+    first_revision BIGINT PRIMARY KEY,
+    id             TEXT COLLATE "C" NOT NULL
+);
+INSERT INTO histories (first_revision, id) VALUES (1, '');
+
+CREATE TABLE restores (
+    revision BIGINT PRIMARY KEY,
+    at       BIGINT NOT NULL,
+    evidence TEXT COLLATE "C" NOT NULL
+);
+
+CREATE TABLE releases (
+    restore_revision BIGINT NOT NULL REFERENCES restores (revision),
+    serial           TEXT COLLATE "C" NOT NULL,
+    author           TEXT COLLATE "C" NOT NULL,
+    reason           TEXT COLLATE "C" NOT NULL,
+    at               BIGINT NOT NULL,
+    PRIMARY KEY (restore_revision, serial)
+);
+
+CREATE TABLE database_file (
+    one     BIGINT PRIMARY KEY CHECK (one = 1),
+    file_id TEXT COLLATE "C" NOT NULL,
+    starts  BIGINT  NOT NULL
+);
+INSERT INTO database_file (one, file_id, starts) VALUES (1, '', 0);
+
+CREATE TABLE age_checkpoints (
+    node     TEXT COLLATE "C" NOT NULL,
+    elapsed  BIGINT NOT NULL,
+    wall     BIGINT NOT NULL,
+    revision BIGINT NOT NULL,
+    PRIMARY KEY (node, elapsed)
 );
 
 CREATE TABLE set_aside (

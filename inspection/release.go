@@ -1,0 +1,34 @@
+package inspection
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// maxReleased bounds the serials of one release: frames wait while it is recorded.
+const maxReleased = 1000
+
+// Release is an admin's decision that runs from before a restore count again, see RefusalRestored.
+type Release struct {
+	Serials    []string // at all stations
+	All        bool     // instead of Serials
+	By, Reason string
+}
+
+// Validate returns an error that wraps ErrInvalid and names what is missing.
+func (r Release) Validate() error {
+	switch {
+	case r.All == (len(r.Serials) > 0):
+		return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or all", ErrInvalid)
+	case len(r.Serials) > maxReleased:
+		return fmt.Errorf("%w: there are %d serials: give at most %d at a time", ErrInvalid, len(r.Serials), maxReleased)
+	case slices.Contains(r.Serials, ""):
+		return fmt.Errorf("%w: a serial is empty: give the one that is on the part", ErrInvalid)
+	case strings.TrimSpace(r.By) == "":
+		return fmt.Errorf("%w: by is empty: say who releases the parts", ErrInvalid)
+	case strings.TrimSpace(r.Reason) == "":
+		return fmt.Errorf("%w: reason is empty: say how you know that the parts did not fail after the backup", ErrInvalid)
+	}
+	return nil
+}

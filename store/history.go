@@ -1,0 +1,98 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// history is a stretch of revisions, up to the first one of the next history. Two copies of a database share the histories
+// from before the copy, and none that began later.
+type history struct {
+	id    string
+	first uint64
+}
+
+// beginHistory puts all further revisions into a new history. Call it whenever the database may have gone back in time.
+// A needless call does no harm: cursors of revisions that are still there stay valid.
+func (t *tx) beginHistory() error {
+	_, err := t.exec(`INSERT INTO histories (first_revision, id) SELECT revision + 1, ?1 FROM changes WHERE one = 1
+		ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id`, rand.Text()[:12])
+	return err
+}
+
+// changeCursor is a place in the order of changes. Its text is REVISION.HISTORY; the zero value is the beginning, "0".
+type changeCursor struct {
+	revision uint64
+	history  string
+}
+
+func (c changeCursor) String() string {
+	return strings.TrimSuffix(strconv.FormatUint(c.revision, 10)+"."+c.history, ".")
+}
+
+// timeline is the histories from some revision on, in their order, and the last revision.
+type timeline struct {
+	histories []history
+	last      uint64
+}
+
+func readTimeline(ctx context.Context, q querier, from uint64) (l timeline, err error) {
+	if l.last, err = readRevision(ctx, q); err != nil {
+		return timeline{}, err
+	}
+	l.histories, err = readAll(ctx, q, func(rows *sql.Rows) (h history, err error) {
+		err = rows.Scan(&h.id, &h.first)
+		return h, err
+	}, `SELECT id, first_revision FROM histories
+		WHERE first_revision >= (SELECT coalesce(max(first_revision), 0) FROM histories WHERE first_revision <= ?1)
+		ORDER BY first_revision`, int64(min(from, l.last)))
+	return l, err
+}
+
+func (l timeline) cursor(revision uint64) changeCursor {
+	for _, h := range slices.Backward(l.histories) {
+		if h.first <= revision {
+			return changeCursor{revision, h.id}
+		}
+	}
+	return changeCursor{revision: revision}
+}
+
+// timelineAfter returns the timeline that continues a cursor, or ErrInvalid with the remedy where this database does not.
+// Readers call it in each snapshot, so a history that begins while they wait is noticed too.
+func timelineAfter(ctx context.Context, q querier, c changeCursor) (timeline, error) {
+	l, err := readTimeline(ctx, q, c.revision)
+	if err != nil || c.revision <= l.last && l.cursor(c.revision) == c {
+		return l, err
+	}
+	if l, err = readTimeline(ctx, q, 0); err != nil {
+		return timeline{}, err
+	}
+	var fork changeCursor // the last change that is known to be in both
+	for i, h := range l.histories {
+		if h.id != "" && h.id == c.history && i+1 < len(l.histories) {
+			fork = l.cursor(min(c.revision, l.histories[i+1].first-1))
+		}
+	}
+	return timeline{}, fmt.Errorf("%w: cursor %.40q is of another history: the store was restored from a backup or replaced, "+
+		"and may have lost changes that you have: keep those, and continue with cursor %q", inspection.ErrInvalid, c, fork)
+}
+
+// cursorOf returns the cursor of a revision of this database; for one that is still to come, that of the last.
+func (s *Store) cursorOf(ctx context.Context, revision uint64) (c changeCursor, err error) {
+	err = s.snapshot(ctx, s.asks, func(q querier) error {
+		l, err := readTimeline(ctx, q, revision)
+		if err == nil {
+			c = l.cursor(min(revision, l.last))
+		}
+		return err
+	})
+	return c, err
+}

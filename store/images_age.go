@@ -1,0 +1,139 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+)
+
+const (
+	oneDay = 24 * time.Hour
+	// checkpointEvery is how often the store's time is recorded, and so how much longer than its days an image may stay.
+	checkpointEvery = time.Hour
+	// longestStop is the longest time between two runs that is believed: a long weekend. A longer one cannot be told from
+	// a clock that is ahead, and counts as none.
+	longestStop = 4 * oneDay
+	// doubtfulStep is the step of the wall clock that puts it in doubt, for doubtFor: time for NTP or a person to set it.
+	doubtfulStep = oneDay
+	doubtFor     = time.Hour
+	// firstYear is before any release of this program. A clock that shows an earlier year was never set.
+	firstYear = 2025
+)
+
+// ageClock is the store's own time: the monotonic clock while a node runs, and believable stops. A deleted image does not
+// come back, so it must be old by this clock and by the wall clock. The zero value has not been read from the database.
+type ageClock struct {
+	loaded         bool
+	offset         time.Duration // the store's time minus ImagesConfig.Monotonic
+	elapsed        time.Duration // the store's time at the last tick
+	wall           time.Time     // the same moment
+	nextCheckpoint time.Duration
+	doubtUntil     time.Duration
+}
+
+// resume continues from the last checkpoint, which elapsed and wall hold.
+func (c *ageClock) resume(wall time.Time, monotonic time.Duration) {
+	if c.wall.IsZero() {
+		c.wall = wall
+	}
+	if stop := wall.Sub(c.wall); stop >= 0 && stop <= longestStop {
+		c.elapsed, c.wall = c.elapsed+stop, wall
+	}
+	c.loaded, c.offset = true, c.elapsed-monotonic
+}
+
+// tick advances the clock, and reports whether the wall clock is in doubt.
+func (c *ageClock) tick(wall time.Time, monotonic time.Duration) (doubt bool) {
+	elapsed := c.offset + monotonic
+	if wall.Sub(c.wall.Add(elapsed-c.elapsed)).Abs() > doubtfulStep {
+		c.doubtUntil = elapsed + doubtFor
+	}
+	c.elapsed, c.wall = elapsed, wall
+	return elapsed < c.doubtUntil || wall.Year() < firstYear
+}
+
+// advanceClock ticks the store's time and records it when that is due.
+func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
+	c, monotonic, node := &im.clock, im.cfg.Monotonic(), im.store.cfg.holder()
+	if !c.loaded {
+		var elapsed int64
+		err := im.store.snapshot(ctx, im.store.own, func(q querier) error {
+			rows, err := q.QueryContext(ctx, "SELECT elapsed, wall FROM age_checkpoints WHERE node = ?1 ORDER BY elapsed DESC LIMIT 1", node)
+			if err != nil {
+				return err
+			}
+			return one(rows, &elapsed, timeColumn{&c.wall})
+		})
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+			return err
+		}
+		c.elapsed = time.Duration(elapsed) * time.Microsecond
+		c.resume(now, monotonic)
+	}
+	if doubt := c.tick(now, monotonic); !im.clockInDoubt.Swap(doubt) && doubt {
+		im.log.Warn(clockWarning, "clock", now)
+	}
+	if c.elapsed < c.nextCheckpoint {
+		return nil
+	}
+	err := im.store.w.transact(ctx, func(t *tx) error {
+		_, err := t.exec(`INSERT INTO age_checkpoints (node, elapsed, wall, revision) VALUES (?1, ?2, ?3, (SELECT revision FROM changes))
+			ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`, node, c.elapsed.Microseconds(), now.UnixMicro())
+		return err
+	})
+	if err == nil {
+		c.nextCheckpoint = c.elapsed + checkpointEvery
+	}
+	return err
+}
+
+const clockWarning = "the clock is in doubt (not set, stepped by more than a day, or days after the last run), " +
+	"so no image is deleted for its age: check the date; if it is right, this ends within an hour"
+
+// Warnings says when deletion by age is suspended.
+func (im *Images) Warnings() []string {
+	if im.clockInDoubt.Load() {
+		return []string{clockWarning}
+	}
+	return nil
+}
+
+// expired selects images of rank ?1 that were received before the wall time ?2 and recorded before the store's time ?3.
+// readImages adds the node as ?5.
+const expired = `image_state = 'kept' AND shed_rank = ?1 AND received < ?2
+	AND n <= (SELECT c.revision FROM age_checkpoints c WHERE c.node = ?5 AND c.elapsed <= ?3 ORDER BY c.elapsed DESC LIMIT 1)
+	ORDER BY n LIMIT ?4`
+
+// expire gives up the images that are older than their days.
+func (im *Images) expire(ctx context.Context, now time.Time) error {
+	if im.cfg.PassDays == 0 && im.cfg.Days == 0 {
+		return nil
+	}
+	if err := im.advanceClock(ctx, now.Round(0)); err != nil {
+		return fmt.Errorf("record the age of images: %w", err)
+	}
+	if im.clockInDoubt.Load() {
+		return nil
+	}
+	for rank, days := range [...]int{rankPass: im.cfg.PassDays, rankReviewed: im.cfg.Days, rankUnreviewed: im.cfg.Days} {
+		if days == 0 || days > int(im.clock.elapsed/oneDay) {
+			continue
+		}
+		age := time.Duration(days) * oneDay
+		for {
+			rows, err := im.store.readImages(ctx, expired, rank, now.Add(-age).UnixMicro(), (im.clock.elapsed - age).Microseconds(), shedBatch)
+			if err != nil {
+				return fmt.Errorf("find images older than %d days: %w", days, err)
+			}
+			if len(rows) == 0 {
+				break
+			}
+			if err := im.giveUp(ctx, rows, "age"); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

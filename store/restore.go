@@ -1,0 +1,101 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// restoreGap is how many revisions a restore skips. Receivers drop a part's state whose revision is not above the one
+	// they have, and they may have revisions that were lost.
+	restoreGap = 1_000_000_000
+	// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to release all parts.
+	restoreWarningFor = 7 * 24 * time.Hour
+)
+
+// recordRestore holds all parts recorded so far. It follows beginHistory.
+func (t *tx) recordRestore(evidence string, at time.Time) error {
+	revision, err := t.next()
+	if err != nil {
+		return err
+	}
+	t.revision += restoreGap
+	_, err = t.exec("INSERT INTO restores (revision, at, evidence) VALUES (?1, ?2, ?3)", int64(revision), at.UnixMicro(), evidence)
+	return err
+}
+
+// unreleased selects the last restore, unless the serial ?1 or all parts were released after it.
+const unreleased = `FROM restores r WHERE r.revision = (SELECT max(revision) FROM restores)
+	AND NOT EXISTS (SELECT 1 FROM releases WHERE restore_revision = r.revision AND serial IN ('', ?1))`
+
+// heldAfterRestore reports whether the run with number n began before a restore and was not released since.
+func heldAfterRestore(ctx context.Context, q querier, n int64, serial string) (bool, error) {
+	found, err := readAll(ctx, q, scanValue[int], "SELECT 1 "+unreleased+" AND r.revision >= ?2", serial, n)
+	return len(found) > 0, err
+}
+
+// ReleaseParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated release keeps
+// the first one's author and reason. ErrInvalid without them, ErrRefused where the store was never restored, ErrNotFound
+// for a serial that has no run; nothing is released then.
+func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
+	if err := r.Validate(); err != nil {
+		return err
+	}
+	serials := r.Serials
+	if r.All {
+		serials = []string{""}
+	}
+	err := s.w.transact(ctx, func(t *tx) error {
+		last, err := readAll(t.ctx, t, scanValue[int64], "SELECT revision FROM restores ORDER BY revision DESC LIMIT 1")
+		if err != nil {
+			return err
+		}
+		if len(last) == 0 {
+			return fmt.Errorf("%w: the store was not restored, so no part is held: 'assay interlock' says why one may not pass", inspection.ErrRefused)
+		}
+		for _, serial := range serials {
+			runs, err := readAll(t.ctx, t, scanValue[int], "SELECT 1 FROM parts WHERE serial = ?1 AND serial <> '' LIMIT 1", serial)
+			if err != nil {
+				return err
+			}
+			if len(runs) == 0 && !r.All {
+				return fmt.Errorf("serial %q: %w: check its spelling, or measure the part again", serial, inspection.ErrNotFound)
+			}
+			if _, err := t.exec(`INSERT INTO releases (restore_revision, serial, author, reason, at) VALUES (?1, ?2, ?3, ?4, ?5)
+				ON CONFLICT DO NOTHING`, last[0], serial, r.By, r.Reason, s.cfg.Now().UnixMicro()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("store: release parts: %w", err)
+	}
+	return nil
+}
+
+// RestoreWarnings names a restore of the last seven days whose parts are still held.
+func (s *Store) RestoreWarnings(ctx context.Context) []string {
+	var at time.Time
+	var evidence string
+	err := s.snapshot(ctx, s.own, func(q querier) error {
+		rows, err := q.QueryContext(ctx, "SELECT r.at, r.evidence "+unreleased, "")
+		if err != nil {
+			return err
+		}
+		return one(rows, timeColumn{&at}, &evidence)
+	})
+	switch {
+	case errors.Is(err, sql.ErrNoRows), err == nil && s.cfg.Now().Sub(at) > restoreWarningFor:
+		return nil
+	case err != nil:
+		return []string{fmt.Sprintf("cannot read whether the store was restored: %v", err)}
+	}
+	return []string{fmt.Sprintf("the store was restored at %s (%s), so parts that were measured before are held: "+
+		"measure them again, or see 'assay release --help'", at.Format(time.RFC3339), evidence)}
+}
