@@ -31,6 +31,9 @@ func (p Principal) Check(right Right) error {
 	if p.Role == "" {
 		return fmt.Errorf("%w: this node wants to know who calls: give a credential that an admin made with 'assay keys create' (assay --as FILE, or the header authorization: Bearer KEY)", inspection.ErrUnauthenticated)
 	}
+	if right.nodesOnly() {
+		return fmt.Errorf("%w: this call is for the nodes of a cluster: connect over TLS with a certificate for assay://node/NAME", inspection.ErrForbidden)
+	}
 	if p.Role == Local {
 		return fmt.Errorf("%w: this is for an admin: ask through control.sock in the node's data directory as the user that the node runs as, or give an admin's credential with --as", inspection.ErrForbidden)
 	}

@@ -51,7 +51,7 @@ const (
 	Anybody                 // no credential is needed
 )
 
-// rights are what each role has. An admin has all.
+// rights are what each role has. An admin has all but those that are for nodes only.
 var rights = map[Role][]Right{
 	Camera:   {Inspect},
 	Monitor:  {Observe},
@@ -60,7 +60,7 @@ var rights = map[Role][]Right{
 	Reviewer: {Observe, Read, Decide},
 	Engineer: {Observe, Read, Manage},
 	Invited:  {Join},
-	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage, Peer},
+	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage},
 	Node:     {Observe, Read, Decide, Assign, Peer, Share}, // for whoever asked it
 }
 
@@ -69,8 +69,11 @@ func Roles() []Role { return []Role{Camera, Monitor, Viewer, MES, Reviewer, Engi
 
 // May reports whether a role has a right. The zero Role has none but Anybody.
 func (r Role) May(right Right) bool {
-	return right == Anybody || right == Known && r != "" || r == Admin || slices.Contains(rights[r], right)
+	return right == Anybody || right == Known && r != "" || r == Admin && !right.nodesOnly() || slices.Contains(rights[r], right)
 }
+
+// nodesOnly reports whether only a node's certificate grants a right: verdicts and keys are taken from nobody else.
+func (r Right) nodesOnly() bool { return r == Peer || r == Share }
 
 // Having returns the roles of keys that have a right.
 func Having(right Right) []Role {

@@ -21,8 +21,8 @@ func TestRights(t *testing.T) {
 		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Known},
 		access.Engineer: {access.Observe, access.Read, access.Manage, access.Known},
 		access.Node:     {access.Observe, access.Read, access.Decide, access.Assign, access.Peer, access.Share, access.Known},
-		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.Peer, access.Known},
-		access.Admin:    all,
+		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.Known},
+		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer || r == access.Share }),
 	} {
 		refused := inspection.ErrForbidden
 		if role == "" {

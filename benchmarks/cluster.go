@@ -84,6 +84,7 @@ func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*
 			program: s.Unrecorded, dir: filepath.Join(dir, fmt.Sprint(i)), recipes: recipes, models: s.Models, env: []string{"ASSAY_FAILPOINT=sleep:" + nap.String()},
 			more: []string{fmt.Sprintf("node.name=node-%d", i+1), "listen.cluster=" + gossip, "cluster.join=" + join, fmt.Sprint("inference.threads=", nodeThreads), "inference.measure=0"},
 		}
+		c.more = append(c.more, "cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"))
 		if err := os.MkdirAll(c.dir, 0o750); err != nil {
 			return nodes, err
 		}

@@ -37,24 +37,24 @@ type peer interface {
 // connection is a peer over gRPC.
 type connection struct{ *grpc.ClientConn }
 
-// Transport returns how a node at an address is called: over TLS, or in plain text where that is all that it speaks. nil is plain text
-// for all.
-type Transport func(address string) credentials.TransportCredentials
+// Transport returns the credentials for calling a member. Their handshake fails with ErrUnauthenticated unless the other
+// side proves that it is that node. nil is plain text, for tests.
+type Transport func(to Member) credentials.TransportCredentials
 
 // connect is how a node reaches another one.
-func (t Transport) connect(address string) (*grpc.ClientConn, error) {
+func (t Transport) connect(to Member) (*grpc.ClientConn, error) {
 	var secure []grpc.DialOption
 	if t != nil {
-		secure = append(secure, grpc.WithTransportCredentials(t(address)))
+		secure = append(secure, grpc.WithTransportCredentials(t(to)))
 	}
-	return proto.Connect(address, append(append(proto.DialOptions(), secure...),
+	return proto.Connect(to.GRPC, append(append(proto.DialOptions(), secure...),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // ends calls to a node that hangs
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second}, MinConnectTimeout: 2 * time.Second}),
 	)...)
 }
 
-func (t Transport) dial(address string) (peer, error) {
-	conn, err := t.connect(address)
+func (t Transport) dial(to Member) (peer, error) {
+	conn, err := t.connect(to)
 	if err != nil {
 		return nil, err
 	}

@@ -11,32 +11,32 @@ type conns struct {
 	transport Transport
 
 	mu   sync.Mutex
-	open map[string]*grpc.ClientConn // by address
+	open map[endpoint]*grpc.ClientConn
 }
 
 // to returns the connection to a member.
 func (c *conns) to(o Member) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if conn := c.open[o.GRPC]; conn != nil {
+	if conn := c.open[o.endpoint()]; conn != nil {
 		return conn, nil
 	}
-	conn, err := c.transport.connect(o.GRPC)
+	conn, err := c.transport.connect(o)
 	if err != nil {
 		return nil, err
 	}
 	if c.open == nil {
-		c.open = map[string]*grpc.ClientConn{}
+		c.open = map[endpoint]*grpc.ClientConn{}
 	}
-	c.open[o.GRPC] = conn
+	c.open[o.endpoint()] = conn
 	return conn, nil
 }
 
 // keepOnly closes the connections to those that are no members any more.
 func (c *conns) keepOnly(members []Member) {
-	there := map[string]bool{}
+	there := map[endpoint]bool{}
 	for _, o := range members {
-		there[o.GRPC] = true
+		there[o.endpoint()] = true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

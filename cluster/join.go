@@ -40,6 +40,9 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 	m.stop = stop
 	m.working.Go(func() { m.tellLoad(work) })
 	m.working.Go(func() { m.logChanges(work) })
+	if m.cfg.Transport != nil {
+		m.working.Go(func() { m.verifyMembers(work) })
+	}
 	addresses := slices.Compact(slices.Sorted(slices.Values(m.cfg.Join)))
 	tried := make(chan struct{}, len(addresses))
 	for _, address := range addresses {
@@ -172,7 +175,7 @@ func (m *Membership) unjoined() map[string]apart {
 
 // Warnings says what keeps nodes apart, each with the next step.
 func (m *Membership) Warnings() []string {
-	var all []string
+	all := m.Rejected()
 	unjoined := m.unjoined()
 	for _, address := range slices.Sorted(maps.Keys(unjoined)) {
 		all = append(all, fmt.Sprintf("cluster.join: no node can be joined at %s: %s: start it, or correct the address; cluster.name and the keys must be the same on all nodes", address, unjoined[address].why))

@@ -14,8 +14,14 @@ type Member struct {
 	HTTP     string // host:port for people and their browsers
 	Version  string // of its program
 	Protocol int
+	Verified bool      // the server at GRPC proved that it is this node. Everything else here is only what gossip claims
 	Draining bool      // it is about to stop: it answers what it has, and wants nothing new
 	Ready    Ready     // which frames it can judge
 	Load     Load      // what it said of itself last, about once a second; zero before the first time
 	Heard    time.Time // when Load came; zero before the first time
 }
+
+// endpoint is what a handshake proves: that this node answers at this address.
+type endpoint struct{ name, address string }
+
+func (m Member) endpoint() endpoint { return endpoint{m.Name, m.GRPC} }

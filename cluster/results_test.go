@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,7 +16,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/credentials"
 
+	"github.com/assay-vision/assay/access/certs"
 	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/server"
@@ -85,6 +88,7 @@ func (file) Close() error { return nil }
 func newPlant(t *testing.T, names ...string) []*site {
 	t.Helper()
 	p := &plant{changed: make(chan struct{})}
+	ca := filepath.Join(t.TempDir(), "ca.pem")
 	for _, name := range names {
 		log := slog.New(slog.DiscardHandler)
 		s := &site{name: name, images: pictures{}, plant: p}
@@ -93,13 +97,20 @@ func newPlant(t *testing.T, names ...string) []*site {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = s.store.Close() })
-		s.results = cluster.NewResults(name, s.store, s.images, seen{p, s}, nil, log)
+		keeper, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: name, SharedCA: ca}, log)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mutual := func(to cluster.Member) credentials.TransportCredentials {
+			return credentials.NewTLS(keeper.Client(to.Name, "127.0.0.1"))
+		}
+		s.results = cluster.NewResults(name, s.store, s.images, seen{p, s}, mutual, log)
 		cfg := server.Default()
 		cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress = name, "127.0.0.1:0", "127.0.0.1:0"
 		s.door, err = server.New(cfg, server.Deps{
 			Desk: struct{ server.Desk }{}, Catalog: struct{ server.Catalog }{}, Versions: struct{ server.Versions }{}, Status: healthy{}, Cluster: alone{},
 			Parts: s.results, OwnParts: s.store, Peer: other{store: s.store}, Deliveries: nobody{}, Access: struct{ server.Access }{}, JobOrders: struct{ server.JobOrders }{},
-			Results: s.results, Images: s.results, OwnResults: s.store, OwnImages: s.images,
+			Results: s.results, Images: s.results, OwnResults: s.store, OwnImages: s.images, LocalPeers: keeper,
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -26,7 +26,8 @@ type roster struct {
 // known is a node that is alive, and where it gossips.
 type known struct {
 	Member
-	at netip.AddrPort
+	at       netip.AddrPort
+	rejected error // why its last handshake proved nothing; nil: it did, or there was none
 }
 
 func newRoster(self Member) *roster {
@@ -44,8 +45,9 @@ func (r *roster) enter(m Member, at netip.AddrPort) {
 	defer r.mu.Unlock()
 	if old := r.alive[m.ID]; old != nil {
 		m.Load, m.Heard = old.Load, old.Heard
+		m.Verified = old.Verified && old.endpoint() == m.endpoint()
 	}
-	r.alive[m.ID] = &known{m, at}
+	r.alive[m.ID] = &known{Member: m, at: at}
 	r.publish(true)
 }
 

@@ -143,7 +143,8 @@ func newFakes(home *fakeNode, nodes ...*fakeNode) *fakes {
 		f.members = append(f.members, Member{Name: n.name, ID: n.name, GRPC: n.name, Protocol: Protocol, Ready: ready})
 	}
 	f.Router = NewRouter(home, func() []Member { return f.members }, nil, slog.New(slog.DiscardHandler), f.reg)
-	f.dial = func(address string) (peer, error) {
+	f.dial = func(to Member) (peer, error) {
+		address := to.GRPC
 		return f.nodes[slices.IndexFunc(f.nodes, func(n *fakeNode) bool { return n.name == address })], nil
 	}
 	return f

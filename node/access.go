@@ -9,8 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/access/certs"
@@ -40,7 +38,7 @@ func (n *Node) openAccess(ctx context.Context) error {
 	t := n.cfg.TLS
 	n.certs, err = certs.Open(certs.Config{
 		Dir: filepath.Join(n.cfg.Node.DataDir, "certs"), Node: n.cfg.Name(), Hosts: n.cfg.certified(),
-		Cert: t.Cert, Key: t.Key, ClientCA: t.ClientCA,
+		Cert: t.Cert, Key: t.Key, ClientCA: t.ClientCA, AllowTLS12: t.MinVersion == "1.2",
 	}, n.log)
 	return err
 }
@@ -64,6 +62,9 @@ func (c Config) certified() []string {
 func (n *Node) followAccess(ctx context.Context, work *sync.WaitGroup) {
 	if n.certs != nil {
 		work.Go(func() { n.certs.Run(ctx) })
+	}
+	if n.localCerts != nil {
+		work.Go(func() { n.localCerts.Run(ctx) })
 	}
 	if file := n.cfg.Access.AdminKeyFile; file != "" {
 		work.Go(func() { n.access.FollowKeyFile(ctx, file) })
@@ -90,7 +91,7 @@ func (a acts) Learn(ctx context.Context, learned []inspection.Act) error {
 }
 
 // learnAccess takes over from the other nodes who has a key: first what was missed while this node was away, for it does not answer yet,
-// and then what is decided, until ctx ends. Where nodes do not prove who they are there are no keys to learn.
+// and then what is decided, until ctx ends. A node that asks nobody for a key learns none.
 func (n *Node) learnAccess(ctx context.Context, work *sync.WaitGroup) {
 	if n.certs == nil {
 		return
@@ -122,13 +123,4 @@ func (n *Node) controlSocket() string {
 		return ""
 	}
 	return path
-}
-
-// transport is how another node is called.
-func (n *Node) transport(address string) credentials.TransportCredentials {
-	if n.certs == nil || !n.cfg.asks(address) {
-		return insecure.NewCredentials()
-	}
-	host, _, _ := net.SplitHostPort(address)
-	return credentials.NewTLS(n.certs.Client(host))
 }

@@ -51,6 +51,9 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings())
 	s.Warnings = append(s.Warnings, n.outbox.Warnings(ctx)...)
 	s.Warnings = append(s.Warnings, n.accessWarnings()...)
+	if n.members != nil {
+		s.Warnings = append(s.Warnings, n.members.Rejected()...)
+	}
 	s.Frames, s.DeadlineMisses = n.frames()
 	s.Ready = len(s.Reasons) == 0
 	return s

@@ -41,7 +41,7 @@ func (s *Server) members(ctx context.Context) *assayv1.ListMembersResponse {
 func (s *Server) peers() []string {
 	var peers []string
 	for _, m := range s.deps.Cluster.Members()[1:] {
-		if !m.Draining {
+		if m.Verified && !m.Draining {
 			peers = append(peers, m.GRPC)
 		}
 	}

@@ -19,14 +19,14 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 	if got := c.welcome.GetPeers(); len(got) != 0 {
 		t.Fatalf("got peers %q of a node alone", got)
 	}
-	self, b, e := server.Member{Name: "node-1", GRPC: "a:1"}, server.Member{Name: "b", GRPC: "b:1"}, server.Member{Name: "c", GRPC: "c:1"}
+	self, b, e := server.Member{Name: "node-1", GRPC: "a:1"}, server.Member{Name: "b", GRPC: "b:1", Verified: true}, server.Member{Name: "c", GRPC: "c:1", Verified: true}
 	draining := b
 	draining.Draining = true
 	for _, step := range []struct {
 		members []server.Member
 		want    []string
 	}{
-		{[]server.Member{self, b}, []string{"b:1"}},
+		{[]server.Member{self, b, {Name: "impostor", GRPC: "x:1"}}, []string{"b:1"}},
 		{[]server.Member{self, b, e}, []string{"b:1", "c:1"}},
 		{[]server.Member{self, draining, e}, []string{"c:1"}},
 		{[]server.Member{self}, nil},

@@ -314,6 +314,7 @@ type Admission struct {
 type Member struct {
 	Name, Version string
 	GRPC, HTTP    string // host:port under which cameras and people reach it
+	Verified      bool   // it proved that it is a node: only then are cameras given its address
 	Draining      bool   // it takes nothing new
 	Load          Load
 	Heard         time.Time // when Load came; zero: never
@@ -385,6 +386,7 @@ type Deps struct {
 	Cluster      Cluster // a node alone is one of its own
 	Access       Access
 	Certificates Certificates
+	LocalPeers   Certificates // for nodes that call a plain loopback gRPC port over TLS; nil: there are none
 	Page         http.Handler // what a browser gets at every path that is not the API's
 	Peer         Peer         // nil: other nodes send no frames
 	Log          *slog.Logger

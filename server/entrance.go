@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/user"
@@ -22,9 +23,10 @@ import (
 type entrance uint8
 
 const (
-	network entrance = iota // TLS, and a credential for each call
-	local                   // a loopback port or listen.socket: who is on this machine
-	control                 // control.sock, which only the node's own user and root can open
+	network     entrance = iota // TLS, and a credential for each call
+	local                       // a loopback port or listen.socket: who is on this machine
+	control                     // control.sock, which only the node's own user and root can open
+	localOrPeer                 // the loopback port of a node in a cluster: local in plain text, network over TLS
 )
 
 // gate marks the connections of a listener with its entrance.
@@ -73,6 +75,14 @@ func (d doorkeeper) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 	case control:
 		who, err := userOf(v.Conn)
 		return v.Conn, visitor{Principal: who}, err
+	case localOrPeer:
+		first := make([]byte, 1)
+		if _, err := io.ReadFull(v.Conn, first); err != nil {
+			return nil, nil, err
+		}
+		if v.Conn = (&peekedConn{v.Conn, first}); first[0] != tlsHandshakeRecord {
+			return v.Conn, visitor{Principal: access.Principal{Role: access.Local}}, nil
+		}
 	case network:
 	}
 	secured, info, err := d.TransportCredentials.ServerHandshake(v.Conn)
@@ -82,6 +92,24 @@ func (d doorkeeper) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 	tlsInfo, _ := info.(credentials.TLSInfo)
 	who, err := certified(d.certificates, tlsInfo.State)
 	return secured, who, err
+}
+
+// tlsHandshakeRecord is the first byte that a TLS client sends. Plain HTTP/2 begins with "PRI".
+const tlsHandshakeRecord = 0x16
+
+// peekedConn replays bytes that were read to tell the protocol.
+type peekedConn struct {
+	net.Conn
+	peeked []byte
+}
+
+func (c *peekedConn) Read(p []byte) (int, error) {
+	if len(c.peeked) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.peeked)
+	c.peeked = c.peeked[n:]
+	return n, nil
 }
 
 // Clone implements credentials.TransportCredentials.

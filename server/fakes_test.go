@@ -20,8 +20,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/assay-vision/assay/access/certs"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -355,6 +357,7 @@ type door struct {
 	members  *members
 	reg      *prometheus.Registry
 	conn     *grpc.ClientConn
+	asNode   *grpc.ClientConn // with the certificate of a node
 	log      *logged
 }
 
@@ -405,6 +408,11 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 		Desk: d.desk, Catalog: d.catalog, Versions: d.versions, Results: d.results, Parts: &d.parts, Deliveries: deliveries{}, JobOrders: d.orders, Images: d.images, Status: d.status, Peer: &d.peer, Cluster: d.members, Access: keyless{}, Registerer: d.reg, Gatherer: d.reg,
 		Log: slog.New(slog.NewTextHandler(d.log, nil)),
 	}
+	peers, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	deps.LocalPeers = peers
 	if replace != nil {
 		replace(&deps)
 	}
@@ -420,7 +428,12 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 	if err != nil {
 		t.Fatal(err)
 	}
+	mutual := grpc.WithTransportCredentials(credentials.NewTLS(peers.Client("node-1", "127.0.0.1")))
+	if d.asNode, err = proto.Connect(srv.GRPCAddr(), append(proto.DialOptions(), mutual)...); err != nil {
+		t.Fatal(err)
+	}
 	t.Cleanup(func() {
+		_ = d.asNode.Close()
 		_ = d.conn.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()

@@ -103,7 +103,7 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		t.Errorf("no station: got %v, want INVALID_ARGUMENT", err)
 	}
 	theirs := proto.FromJobOrders([]inspection.JobOrder{{Line: "l1", Station: "s1", Lot: "L10", Count: 3}})
-	shared, err := assayv1.NewPeerServiceClient(d.conn).ShareJobOrders(testContext(t), &assayv1.ShareJobOrdersRequest{Orders: theirs})
+	shared, err := assayv1.NewPeerServiceClient(d.asNode).ShareJobOrders(testContext(t), &assayv1.ShareJobOrdersRequest{Orders: theirs})
 	if err != nil || len(shared.GetOrders()) != 3 {
 		t.Errorf("got %v, %v; want all that are known", shared, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,7 +65,7 @@ func (e *engine) Forecast(job inspection.Job) inspection.Forecast {
 
 func (d *door) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.PeerAnswer, error) {
 	t.Helper()
-	call, err := assayv1.NewPeerServiceClient(d.conn).Judge(testContext(t))
+	call, err := assayv1.NewPeerServiceClient(d.asNode).Judge(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +138,7 @@ func TestANodeJudgesForAnother(t *testing.T) {
 // What two nodes have to say of a frame that both recorded goes over the wire whole.
 func TestNodesSettleWhoListsAFrame(t *testing.T) {
 	d := open(t, nil)
-	peer, ctx := assayv1.NewPeerServiceClient(d.conn), testContext(t)
+	peer, ctx := assayv1.NewPeerServiceClient(d.asNode), testContext(t)
 	key := inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "x", Seq: 3}
 	for node, want := range map[string]inspection.Claim{
 		"early": {Key: key, Node: "early", Whole: true, Tried: 2},
@@ -161,5 +162,16 @@ func TestNodesSettleWhoListsAFrame(t *testing.T) {
 	r.Frame.Key.Seq = 404
 	if _, err := peer.HandOver(ctx, &assayv1.HandOverRequest{Result: proto.FromResult(r)}); status.Code(err) != codes.NotFound {
 		t.Errorf("a frame that is not known: got %v, want NOT_FOUND", err)
+	}
+}
+
+// Every user of the machine can reach a loopback port.
+func TestLocalCallersAreNoNodes(t *testing.T) {
+	d := open(t, nil)
+	for call := range d.Calls() {
+		if strings.HasPrefix(call, "/assay.v1.PeerService/") {
+			err := d.conn.Invoke(testContext(t), call, &assayv1.GetStatusRequest{}, &assayv1.GetStatusResponse{})
+			wantCode(t, call, err, codes.PermissionDenied, "assay://node/NAME")
+		}
 	}
 }

@@ -126,9 +126,12 @@ func (s *Server) listen() (err error) {
 
 // transport bounds what one connection may do, and finds out within half a minute that a camera is gone.
 func (s *Server) transport() []grpc.ServerOption {
-	keeper := doorkeeper{insecure.NewCredentials(), nil}
-	if s.deps.Certificates != nil {
-		keeper = doorkeeper{credentials.NewTLS(s.deps.Certificates.Server()), s.deps.Certificates}
+	keeper := doorkeeper{insecure.NewCredentials(), s.deps.LocalPeers}
+	if s.cfg.Asks(s.cfg.GRPCAddress) {
+		keeper.certificates = s.deps.Certificates
+	}
+	if keeper.certificates != nil {
+		keeper.TransportCredentials = credentials.NewTLS(keeper.certificates.Server())
 	}
 	return []grpc.ServerOption{
 		grpc.Creds(keeper),
@@ -171,6 +174,8 @@ func (s *Server) grpcListeners() []net.Listener {
 	by := local
 	if s.cfg.Asks(s.cfg.GRPCAddress) {
 		by = network
+	} else if s.deps.LocalPeers != nil {
+		by = localOrPeer
 	}
 	return append([]net.Listener{gate{s.grpcListener, by}}, s.sockets...)
 }

@@ -48,17 +48,28 @@ type authority struct {
 }
 
 // openAuthority reads the CA, or makes it where there is none.
-func openAuthority(path, node string) (*authority, error) {
+func (c Config) openAuthority() (*authority, error) {
+	if c.SharedCA != "" {
+		return openSharedAuthority(c.SharedCA)
+	}
+	path := c.caFile()
 	key, certs, err := readPair(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		a, err := newAuthority(node)
+		// A new CA would lock out every camera and MES that trusts the lost one.
+		for _, issued := range []string{c.issuedFile(), c.nodeFile()} {
+			if _, err := os.Stat(issued); err == nil {
+				return nil, fmt.Errorf("%w: the CA %s is missing, but it has issued certificates (%s): restore it from a backup; "+
+					"or remove the folder %s and create every credential again", inspection.ErrRefused, path, filepath.Base(issued), c.Dir)
+			}
+		}
+		a, err := newAuthority(c.Node)
 		if err != nil {
 			return nil, err
 		}
 		return a, a.save(path)
 	case err != nil:
-		return nil, fmt.Errorf("read the CA %s: %w: put it back from a backup, or remove it; then a new CA is made, and every credential file must be made anew", path, err)
+		return nil, fmt.Errorf("read the CA %s: %w: put it back from a backup, or remove its folder; then a new CA is made, and every credential file must be made anew", path, err)
 	}
 	return &authority{key: key, cert: certs[0], bridges: certs[1:]}, nil
 }

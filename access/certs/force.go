@@ -3,7 +3,6 @@ package certs
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
@@ -16,8 +15,7 @@ var protocols = []string{"h2", "http/1.1"}
 type force struct {
 	shown   *tls.Certificate // to callers, and to nodes that are called
 	trust   []byte           // by which callers know it, as PEM
-	callers *x509.CertPool   // whose certificates callers may show
-	servers *x509.CertPool   // whose certificates other nodes may show
+	callers *x509.CertPool   // whose certificates callers and other nodes may show
 	revoked map[string]bool  // by issuer and serial number, as the plant's CAs say
 	lasting map[string]*x509.Certificate
 	flaws   []string // of the plant's files, which are in force nevertheless
@@ -30,13 +28,12 @@ func (k *Keeper) newForce(own texts) (*force, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &force{callers: x509.NewCertPool(), servers: x509.NewCertPool(), revoked: revoked, lasting: map[string]*x509.Certificate{}}
+	f := &force{callers: x509.NewCertPool(), revoked: revoked, lasting: map[string]*x509.Certificate{}}
 	for _, ca := range cas {
 		f.lasting["the CA "+ca.Subject.String()+" in tls.client_ca"] = ca
 	}
 	for _, ca := range append(append(cas, k.ca.cert), k.ca.bridges...) {
 		f.callers.AddCert(ca)
-		f.servers.AddCert(ca)
 	}
 	if own.cert == "" {
 		f.trust = encode(k.ca.cert)
@@ -49,7 +46,8 @@ func (k *Keeper) newForce(own texts) (*force, error) {
 		return nil, err
 	}
 	f.server = &tls.Config{
-		MinVersion:   tls.VersionTLS13,
+		MinVersion:   k.cfg.minVersion(),
+		CipherSuites: tls12Suites,
 		NextProtos:   protocols,
 		Certificates: []tls.Certificate{*f.shown},
 		ClientAuth:   tls.VerifyClientCertIfGiven,
@@ -81,9 +79,6 @@ func (f *force) show(own texts, cas []*x509.Certificate) error {
 	}
 	if len(names(chain[0])) == 0 {
 		f.flaws = append(f.flaws, "tls.cert names no host (subjectAltName): callers refuse it: have one made for the names and addresses of this node")
-	}
-	for _, ca := range anchors {
-		f.servers.AddCert(ca)
 	}
 	f.trust = encode(anchors...)
 	f.lasting["tls.cert"] = chain[0]
@@ -118,18 +113,4 @@ func (f *force) anyRevoked(path []*x509.Certificate) bool {
 		}
 	}
 	return false
-}
-
-// checkServer verifies what another node shows that is called by name.
-func (f *force) checkServer(state tls.ConnectionState, name string) error {
-	if name == "" {
-		name = state.ServerName // which is empty for addresses
-	}
-	if name == "" {
-		return errors.New("call another node by its name or address: its certificate is checked for it")
-	}
-	if err := f.verify(state.PeerCertificates, x509.VerifyOptions{Roots: f.servers, DNSName: name}); err != nil {
-		return fmt.Errorf("node %s: %w", name, err)
-	}
-	return nil
 }

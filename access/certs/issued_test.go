@@ -66,13 +66,13 @@ func TestStrangersCertificatesAreRefused(t *testing.T) {
 
 func TestNodesKnowEachOther(t *testing.T) {
 	k := open(t, certs.Config{Dir: t.TempDir()})
-	if _, serverErr, clientErr := shake(t, k.Server(), k.Client("127.0.0.1")); serverErr != nil || clientErr != nil {
+	if _, serverErr, clientErr := shake(t, k.Server(), k.Client("n1", "127.0.0.1")); serverErr != nil || clientErr != nil {
 		t.Errorf("a node calls itself: %v, %v", serverErr, clientErr)
 	}
 	serve := func(own *tls.Certificate) *tls.Config { return &tls.Config{Certificates: []tls.Certificate{*own}} }
 	n2 := issue(t, k, access.Principal{Name: "n2", Role: access.Node}, "127.0.0.1", "n2.plant")
 	for name, want := range map[string]string{"127.0.0.1": "", "n2.plant": "", "n3.plant": "n3.plant", "127.0.0.2": "127.0.0.2", "": "name or address"} {
-		_, _, err := shake(t, serve(n2), k.Client(name))
+		_, _, err := shake(t, serve(n2), k.Client("n2", name))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("node 2 called as %q: got %v, want an error with %q", name, err, want)
 		}
@@ -84,17 +84,17 @@ func TestNodesKnowEachOther(t *testing.T) {
 	f.write("ca.crt", k.Trust())
 	k3 := open(t, f.want) // has the first one's certificate, and not the key of its CA
 	for _, call := range [][2]*certs.Keeper{{k, k3}, {k3, k}} {
-		state, serverErr, clientErr := shake(t, call[0].Server(), call[1].Client("127.0.0.1"))
+		state, serverErr, clientErr := shake(t, call[0].Server(), call[1].Client("n1", "127.0.0.1"))
 		if who, found, err := certs.Identity(state); serverErr != nil || clientErr != nil || err != nil || !found || who.Role != access.Node {
 			t.Errorf("got %+v, %v, %v, %v; want a node that knows a node", who, serverErr, clientErr, err)
 		}
 	}
 	camera := issue(t, k, access.Principal{Name: "top", Role: access.Camera})
-	if _, _, err := shake(t, serve(camera), k.Client("127.0.0.1")); err == nil {
+	if _, _, err := shake(t, serve(camera), k.Client("n1", "127.0.0.1")); err == nil {
 		t.Error("a camera's certificate passed for a node's")
 	}
 	other := open(t, certs.Config{Dir: t.TempDir()})
-	if _, _, err := shake(t, other.Server(), k.Client("127.0.0.1")); err == nil {
+	if _, _, err := shake(t, other.Server(), k.Client("n1", "127.0.0.1")); err == nil {
 		t.Error("a node of another CA passed for one of this plant")
 	}
 }

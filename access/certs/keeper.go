@@ -28,6 +28,12 @@ type Config struct {
 	// then those that lead to its root. Without Cert and Key the node shows a certificate that is made here. ClientCA names CAs whose
 	// certificates callers may show, beside the CA that is made here; it may hold their revocation lists too.
 	Cert, Key, ClientCA string
+
+	// SharedCA is a CA file that the nodes of one user on one machine use together. The first of them creates it.
+	// Empty: the CA is ca.pem in Dir.
+	SharedCA string
+	// AllowTLS12 accepts callers that have no TLS 1.3. Nodes always use TLS 1.3 among themselves.
+	AllowTLS12 bool
 }
 
 const (
@@ -52,10 +58,11 @@ type Keeper struct {
 
 	force atomic.Pointer[force]
 
-	mu      sync.Mutex
-	issued  []entry
-	calls   map[string]*caller // open connections, by the certificate that was shown
-	trouble error              // why files that changed are not in force
+	mu           sync.Mutex
+	issued       []entry
+	calls        map[string]*caller // open connections, by the certificate that was shown
+	trouble      error              // why files that changed are not in force
+	oldTLSLogged time.Time          // when a caller without TLS 1.3 was last logged
 }
 
 // Open reads the certificates, and makes what is missing.
@@ -71,7 +78,7 @@ func Open(cfg Config, log *slog.Logger) (*Keeper, error) {
 	if k.hosts, err = hosts(cfg.Hosts); err != nil {
 		return nil, err
 	}
-	if k.ca, err = openAuthority(cfg.caFile(), cfg.Node); err != nil {
+	if k.ca, err = cfg.openAuthority(); err != nil {
 		return nil, err
 	}
 	if k.issued, err = readRegister(cfg.issuedFile()); err != nil {
@@ -225,32 +232,16 @@ func (k *Keeper) ReplaceCA(overlap time.Duration) error {
 	return k.enforce(k.taken)
 }
 
-// Server returns how to take calls: with TLS 1.3, always by the certificates that are in force. A caller may show a certificate and need
+// Server returns how to take calls: always by the certificates that are in force. A caller may show a certificate and need
 // not; one that does not hold, or was revoked, ends the handshake.
 func (k *Keeper) Server() *tls.Config {
 	return &tls.Config{
-		MinVersion:     tls.VersionTLS13,
+		MinVersion:     k.cfg.minVersion(),
 		NextProtos:     protocols,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return k.force.Load().shown, nil },
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			k.explainOldTLS(hello)
 			return k.force.Load().server, nil
-		},
-	}
-}
-
-// Client returns how to call another node, which must show a certificate for serverName: a name or an address without port. This
-// node shows its own.
-func (k *Keeper) Client(serverName string) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13,
-		ServerName: serverName,
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return k.force.Load().shown, nil
-		},
-		// The verification that this turns off has a fixed list of CAs. VerifyConnection does the same by those that are in force.
-		InsecureSkipVerify: true,
-		VerifyConnection: func(state tls.ConnectionState) error {
-			return k.force.Load().checkServer(state, serverName)
 		},
 	}
 }

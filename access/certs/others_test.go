@@ -35,7 +35,7 @@ func TestGRPCAndHTTPTakeTheConfiguration(t *testing.T) {
 	go func() { _ = rpc.Serve(l) }()
 	defer rpc.Stop()
 	// The name is gRPC's to find, from the address.
-	conn, err := grpc.NewClient("dns:///localhost:"+port(l), grpc.WithTransportCredentials(credentials.NewTLS(k.Client(""))))
+	conn, err := grpc.NewClient("dns:///localhost:"+port(l), grpc.WithTransportCredentials(credentials.NewTLS(k.Client("n1", ""))))
 	if err != nil {
 		t.Fatal(err)
 	}

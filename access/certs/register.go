@@ -42,7 +42,7 @@ func readRegister(path string) ([]entry, error) {
 		}
 	}
 	if err != nil { // without it, revoked certificates would count again
-		return nil, fmt.Errorf("read who got certificates, in %s: %w: put it back from a backup; or remove it together with ca.pem, and make all credentials anew", path, err)
+		return nil, fmt.Errorf("read who got certificates, in %s: %w: put it back from a backup; or remove its whole folder, and make all credentials anew", path, err)
 	}
 	return entries, nil
 }

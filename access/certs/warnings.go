@@ -32,6 +32,10 @@ func (k *Keeper) Warnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("%v. The certificate that ends at %s stays in force", trouble, f.shown.Leaf.NotAfter.Format(time.RFC3339)))
 	}
 	warnings = append(warnings, f.flaws...)
+	if k.cfg.AllowTLS12 {
+		warnings = append(warnings, "tls.min_version is 1.2, which sends certificates unencrypted: "+
+			"set it to 1.3 when every client supports that")
+	}
 	for _, what := range slices.Sorted(maps.Keys(f.lasting)) {
 		if c := f.lasting[what]; endsSoon(c) {
 			warnings = append(warnings, fmt.Sprintf("%s ends at %s: renew it, or look why nothing did", what, c.NotAfter.Format(time.RFC3339)))

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
@@ -99,6 +100,7 @@ func startCluster(ctx context.Context, dir string) (nodes childNodes, err error)
 	for i, at := range gossip {
 		n, err := launchNode(program, filepath.Join(dir, clusterNode(i)), "node.name="+clusterNode(i), "recipes.dir="+filepath.Join(dir, "recipes"),
 			"listen.cluster="+at, fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
+			"cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
 			"inference.threads=1", "inference.measure=0") // they share a machine, and would measure each other
 		if err != nil {
 			return nodes, err

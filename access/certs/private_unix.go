@@ -1,0 +1,15 @@
+//go:build unix
+
+package certs
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// private reports whether a file belongs to this process's user and no other user has access to it.
+func private(info fs.FileInfo) bool {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(stat.Uid) == os.Geteuid() && info.Mode().Perm()&0o077 == 0
+}

@@ -1,0 +1,50 @@
+package certs
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// openSharedAuthority reads the CA of one user's nodes, and creates it if there is none. Whoever can read or replace
+// the file can pass for a node, so it must be private.
+func openSharedAuthority(path string) (*authority, error) {
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		if err := createSharedAuthority(path); err != nil {
+			return nil, fmt.Errorf("create the CA of this user's nodes: %w: name a writable path in cluster.local_ca_file", err)
+		}
+	}
+	if info, err := os.Stat(path); err == nil && !private(info) {
+		return nil, fmt.Errorf("%w: another user owns %s or has access to it, and could pass for a node: "+
+			"remove it, or name another file in cluster.local_ca_file", inspection.ErrRefused, path)
+	}
+	key, certs, err := readPair(path)
+	if err != nil {
+		return nil, fmt.Errorf("read the CA %s: %w: remove it and restart the nodes of this machine", path, err)
+	}
+	return &authority{key: key, cert: certs[0]}, nil
+}
+
+func createSharedAuthority(path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	a, err := newAuthority("local cluster")
+	if err != nil {
+		return err
+	}
+	draft := path + "." + serial(a.cert)
+	defer os.Remove(draft)
+	if err := a.save(draft); err != nil {
+		return err
+	}
+	// Unlike a rename, a link never replaces the CA of a node that started at the same moment.
+	if err := os.Link(draft, path); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}

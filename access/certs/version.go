@@ -1,0 +1,38 @@
+package certs
+
+import (
+	"crypto/tls"
+	"slices"
+	"time"
+)
+
+// tls12Suites have forward secrecy and authenticated encryption (RFC 9325, 4.2).
+var tls12Suites = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
+func (c Config) minVersion() uint16 {
+	if c.AllowTLS12 {
+		return tls.VersionTLS12
+	}
+	return tls.VersionTLS13
+}
+
+// explainOldTLS logs the remedy for a client without TLS 1.3, at most once a minute. The client sees only an alert.
+func (k *Keeper) explainOldTLS(hello *tls.ClientHelloInfo) {
+	if k.cfg.AllowTLS12 || slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
+		return
+	}
+	k.mu.Lock()
+	due := time.Since(k.oldTLSLogged) >= time.Minute
+	if due {
+		k.oldTLSLogged = time.Now()
+	}
+	k.mu.Unlock()
+	if due {
+		k.log.Warn("a client without TLS 1.3 was refused: set tls.min_version to 1.2 if it cannot be updated",
+			"client", hello.Conn.RemoteAddr().String())
+	}
+}
