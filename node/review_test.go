@@ -111,7 +111,7 @@ func TestABoardIsReviewedOverHTTP(t *testing.T) {
 	if got := h.say(r.Id, `{"id": "g", "kind": "judged_good"}`); got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS {
 		t.Errorf("the whole board is good: got %v, want PASS", got.Effective)
 	}
-	if status, _, body := h.Get("/", nil); !strings.Contains(string(body), "scripts/web.sh") && status != 200 {
+	if status, _, body := h.Get("/", http.Header{"Accept": {"text/html"}}); !strings.Contains(string(body), "scripts/web.sh") && status != 200 {
 		t.Errorf("/ gives %d %s, want the page or how to build it", status, body)
 	}
 }

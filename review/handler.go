@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"mime"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -69,17 +70,35 @@ func serve(dist fs.FS) (http.Handler, error) {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f, ok := files[r.URL.Path]
-		// The page has addresses of its own, which a reload asks for. Only browsers that open a page want HTML by name: whoever
-		// misspelt a path of the API must not get 200.
-		if !ok && (r.URL.Path == "/" || strings.Contains(r.Header.Get("Accept"), "text/html")) {
-			f, ok = index, true
-		}
-		if !ok {
+		switch {
+		case r.URL.Path == "/" || r.URL.Path == "/index.html":
+			sendPage(w, r, index)
+		case ok:
+			f.send(w, r)
+		default: // also for who accepts HTML: Java's HttpURLConnection does by default
 			http.NotFound(w, r)
-			return
 		}
-		f.send(w, r)
 	}), nil
+}
+
+// pageParameters are the query parameters that the page reads. None of the interlock's may be among them.
+var pageParameters = []string{"lang", "theme"}
+
+// sendPage answers 200 only to a browser that wants the page: an MES whose URL lost its path takes 200 for "may pass".
+func sendPage(w http.ResponseWriter, r *http.Request, index file) {
+	const remedy = ": the interlock is at /v1/interlock"
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	for _, name := range pageParameters {
+		query.Del(name)
+	}
+	switch {
+	case err != nil || len(query) > 0:
+		http.Error(w, "this is the review page, whose only parameters are "+strings.Join(pageParameters, ", ")+remedy, http.StatusBadRequest)
+	case !strings.Contains(r.Header.Get("Accept"), "text/html"):
+		http.Error(w, "this is the review page, which needs Accept: text/html"+remedy, http.StatusNotAcceptable)
+	default:
+		index.send(w, r)
+	}
 }
 
 func newFile(name string, data []byte) (file, error) {

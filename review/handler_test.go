@@ -45,9 +45,17 @@ func TestTheFilesOfAPage(t *testing.T) {
 		status       int
 		kind, cache  string
 	}{
-		{"/", "", 200, "text/html", "no-cache"},
-		{"/index.html", "", 200, "text/html", "no-cache"},
-		{"/board/7", "text/html,*/*", 200, "text/html", "no-cache"},
+		{"/", "text/html,*/*", 200, "text/html", "no-cache"},
+		{"/?lang=zh&theme=dark", "text/html", 200, "text/html", "no-cache"},
+		{"/index.html", "text/html", 200, "text/html", "no-cache"},
+		// An MES with a wrong URL must never get 200.
+		{"/", "", 406, "text/plain", ""},
+		{"/", "*/*", 406, "text/plain", ""},
+		{"/?serial=SN1", "*/*", 400, "text/plain", ""},
+		{"/?lang=en&serial=SN1", "text/html", 400, "text/plain", ""},
+		{"/?serial=SN1;line=L3", "text/html", 400, "text/plain", ""},
+		{"/index.html?serial=SN1", "text/html", 400, "text/plain", ""},
+		{"/interlock/SN1", "text/html,*/*", 404, "text/plain", ""},
 		{"/healtz", "*/*", 404, "text/plain", ""},
 		{"/assets/old-a1b.js", "*/*", 404, "text/plain", ""},
 		{"/assets/main-a1b.js", "*/*", 200, "text/javascript", "public, max-age=31536000, immutable"},
@@ -79,7 +87,7 @@ func TestTheFilesOfAPage(t *testing.T) {
 
 // TestAPageThatWasNotBuilt: a clone without dist serves what to run. One with it serves the page.
 func TestAPageThatWasNotBuilt(t *testing.T) {
-	resp := ask(Handler(), "/")
+	resp := ask(Handler(), "/", "Accept", "text/html")
 	text := bodyOf(t, resp)
 	if _, err := fs.Stat(built, "dist/index.html"); err == nil {
 		if resp.StatusCode != 200 || !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") {
