@@ -33,9 +33,11 @@ func (p *pages[T]) gather(ctx context.Context, r *Results, own func() ([]T, bool
 	}
 	failed := make(chan error, 1)
 	go func() {
-		items, more, err := own()
-		add(items, more)
-		failed <- err
+		failed <- inspection.Guard(func() error {
+			items, more, err := own()
+			add(items, more)
+			return err
+		})
 	}()
 	p.missing = r.ask(ctx, func(ctx context.Context, _ Member, conn *grpc.ClientConn) error {
 		items, more, err := theirs(ctx, conn)

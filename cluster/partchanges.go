@@ -81,11 +81,15 @@ func (w *partWatch) begin(ctx context.Context, c inspection.PartChanges) {
 	q := w.query
 	var after string
 	after, q.From = w.at.begin(w.r.name, w.query.From, c.After == "")
+	own := func(c inspection.PartChanges, q inspection.PartQuery) (page inspection.PartPage, err error) {
+		err = inspection.Guard(func() (err error) { page, err = w.r.store.PartsAfter(ctx, c, q); return err })
+		return page, err
+	}
 	w.work.Go(func() {
-		page, err := w.r.store.PartsAfter(ctx, inspection.PartChanges{After: after}, q)
+		page, err := own(inspection.PartChanges{After: after}, q)
 		tell(news{w.r.name, page, err})
 		if err == nil && len(page.Parts) == 0 && c.Wait > 0 {
-			page, err = w.r.store.PartsAfter(ctx, inspection.PartChanges{After: page.Next, Wait: c.Wait}, q)
+			page, err = own(inspection.PartChanges{After: page.Next, Wait: c.Wait}, q)
 			tell(news{w.r.name, page, err})
 		}
 	})
@@ -97,7 +101,9 @@ func (w *partWatch) begin(ctx context.Context, c inspection.PartChanges) {
 		q := w.query
 		req.After, q.From = w.at.begin(o.Name, q.From, c.After == "")
 		req.Filter = proto.FromPartQuery(q)
-		w.work.Go(func() { tell(news{node: o.Name, err: w.r.followParts(ctx, o, req, tell)}) })
+		w.work.Go(func() {
+			tell(news{node: o.Name, err: inspection.Guard(func() error { return w.r.followParts(ctx, o, req, tell) })})
+		})
 	}
 }
 

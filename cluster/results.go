@@ -102,7 +102,7 @@ func (r *Results) ask(ctx context.Context, question func(ctx context.Context, o 
 		asked.Go(func() {
 			conn, err := r.conns.to(o)
 			if err == nil {
-				err = question(ctx, o, conn)
+				err = inspection.Guard(func() error { return question(ctx, o, conn) })
 			}
 			if err != nil && status.Code(err) != codes.NotFound {
 				mu.Lock()

@@ -420,3 +420,15 @@ func TestWhatIsKnownOfAMemberAges(t *testing.T) {
 		}
 	}
 }
+
+func TestAPanicInACallToAPeerLeavesTheFrameAtHome(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.end(t)
+		f.dial = func(Member) (peer, error) { return (*fakeNode)(nil), nil } // judge panics
+		f.busy(100 * ms)
+		if who, _ := f.by(t, job(0)); who != "home" {
+			t.Errorf("got %s, want home", who)
+		}
+	})
+}

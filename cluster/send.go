@@ -35,7 +35,8 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *trip) (inspect
 	home := func() {
 		here = true
 		begin(func() outcome {
-			j, err := r.home.Inspect(ctx, job)
+			var j inspection.Judgement
+			err := inspection.Guard(func() (err error) { j, err = r.home.Inspect(ctx, job); return err })
 			return outcome{j, err, true}
 		})
 	}
@@ -108,7 +109,7 @@ func (r *Router) distrust(b *book, why string) {
 // call sends a frame and notes what its node says.
 func (r *Router) call(ctx context.Context, job inspection.Job, t *trip) outcome {
 	start := time.Now()
-	answer, err := t.to.way.judge(ctx, job, t.way, false)
+	answer, err := r.judgeAt(ctx, t.to.way, job, t.way, false)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,4 +133,13 @@ func (r *Router) call(ctx context.Context, job inspection.Job, t *trip) outcome 
 	r.frames.WithLabelValues(judged).Inc()
 	answer.judgement.Timings.Forward = t.word.way
 	return outcome{judgement: answer.judgement}
+}
+
+// judgeAt is peer.judge, with a panic treated like a broken connection.
+func (r *Router) judgeAt(ctx context.Context, p peer, job inspection.Job, reserve time.Duration, ask bool) (answer reply, err error) {
+	err = inspection.Guard(func() (err error) { answer, err = p.judge(ctx, job, reserve, ask); return err })
+	if stack := inspection.PanicStack(err); stack != "" {
+		r.log.Error("a call to another node panicked; please report it", "err", err, "stack", stack)
+	}
+	return answer, err
 }

@@ -96,9 +96,11 @@ func (r *Results) Watch(ctx context.Context, after string, q inspection.Query, s
 	defer work.Wait()
 	defer stop(nil)
 	work.Go(func() {
-		stop(r.store.Watch(ctx, at.At[r.name], q, func(result inspection.Result, cursor string) error {
-			result.Node = r.name
-			return w.tell(r.name, result, cursor)
+		stop(inspection.Guard(func() error {
+			return r.store.Watch(ctx, at.At[r.name], q, func(result inspection.Result, cursor string) error {
+				result.Node = r.name
+				return w.tell(r.name, result, cursor)
+			})
 		}))
 	})
 	following := map[string]context.CancelFunc{} // by Member.ID
@@ -142,7 +144,10 @@ func (w *watch) tell(node string, result inspection.Result, cursor string) error
 // follow sends the changes of another node until ctx ends. fromNow: nothing of it was ever asked for.
 func (w *watch) follow(ctx context.Context, o Member, fromNow bool) {
 	for ctx.Err() == nil {
-		err := w.changes(ctx, o, fromNow)
+		err := inspection.Guard(func() error { return w.changes(ctx, o, fromNow) })
+		if inspection.PanicStack(err) != "" {
+			w.stop(err)
+		}
 		fromNow = false
 		if ctx.Err() != nil {
 			return

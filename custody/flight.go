@@ -15,12 +15,13 @@ import (
 type flight struct {
 	job     inspection.Job // its frame without the image's bytes
 	image   *inspection.Buffer
-	xxh128  string        // of the image
-	size    int           // of the image, in bytes
-	invalid error         // what is wrong with the image, as far as that can be told without decoding
-	placed  bool          // it holds a place and its image bytes; without, it is recorded as OVERLOADED
-	done    chan struct{} // closed when it ended; answer and err are valid then
-	said    reply         // the engine's; valid when what ask returned is closed
+	xxh128  string          // of the image
+	size    int             // of the image, in bytes
+	invalid error           // what is wrong with the image, as far as that can be told without decoding
+	placed  bool            // it holds a place and its image bytes; without, it is recorded as OVERLOADED
+	done    chan struct{}   // closed when it ended; answer and err are valid then
+	asked   <-chan struct{} // closed when the engine has answered; nil: it was not asked
+	said    reply           // the engine's; valid when asked is closed
 
 	answer inspection.Answer
 	err    error // nothing is recorded
@@ -90,6 +91,23 @@ func (f *flight) reason() inspection.Reason {
 // fly takes a flight from its start to its end.
 func (d *Desk) fly(f *flight) {
 	defer d.leave(f)
+	err := inspection.Guard(func() error { d.process(f); return nil })
+	if err == nil {
+		return
+	}
+	select {
+	case <-f.done:
+		d.logPanic(f, err)
+	default:
+		d.giveUp(f, err)
+	}
+	if f.asked != nil {
+		<-f.asked // the engine may still read the image that leave frees
+	}
+}
+
+// process answers a frame from its record, or judges and records it.
+func (d *Desk) process(f *flight) {
 	key := f.job.Frame.Key
 	rec, err := d.store.Lookup(d.storing, key)
 	switch {
@@ -126,9 +144,7 @@ func (d *Desk) close(f *flight) {
 // judgeAndRecord is the way of a frame that is seen for the first time. rec holds what was announced or said of its key
 // before it came.
 func (d *Desk) judgeAndRecord(f *flight, rec inspection.Result) {
-	d.writer.judging.Add(1)
 	j, late := d.judge(f)
-	d.writer.judging.Add(-1)
 	f.decide(j.Verdict)
 
 	told := d.told.take(f.job.Frame.Key)
@@ -234,6 +250,7 @@ func news(told, recorded []inspection.Announcement) (fresh []inspection.Announce
 
 // giveUp ends a flight of which nothing is recorded. The camera has the frame and sends it again.
 func (d *Desk) giveUp(f *flight, err error) {
+	d.logPanic(f, err)
 	f.err = err
 	for {
 		told, ended := f.end()

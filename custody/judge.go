@@ -3,7 +3,6 @@ package custody
 import (
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -18,6 +17,8 @@ type reply struct {
 // judge returns the primary judgement of a frame by its decide_by. late is set when the engine is still at it then: its
 // answer will come there.
 func (d *Desk) judge(f *flight) (j inspection.Judgement, late <-chan struct{}) {
+	d.writer.judging.Add(1)
+	defer d.writer.judging.Add(-1)
 	received := time.Since(f.job.Received)
 	d.m.receiveTime.Observe(received.Seconds())
 	defer func() {
@@ -69,29 +70,35 @@ func (d *Desk) refuse(f *flight) (inspection.Judgement, bool) {
 // ask calls the engine in a goroutine of its own. What it returns is closed when the answer is there.
 func (d *Desk) ask(f *flight, deadline time.Time) <-chan struct{} {
 	answered := make(chan struct{})
+	f.asked = answered
 	go func() {
 		defer close(answered)
-		job := f.job
-		job.Deadline, job.Frame.Image.Data = deadline, f.image
-		if job.Recipe.Image.RefuseRepeated {
-			if job.Repeated, f.said.err = d.frozen.repeats(d.judging, job.Frame.Key, f.xxh128); f.said.err != nil {
-				return
+		f.said.err = inspection.Guard(func() (err error) {
+			job := f.job
+			job.Deadline, job.Frame.Image.Data = deadline, f.image
+			if job.Recipe.Image.RefuseRepeated {
+				if job.Repeated, err = d.frozen.repeats(d.judging, job.Frame.Key, f.xxh128); err != nil {
+					return err
+				}
 			}
-		}
-		f.said = d.inspect(job)
+			f.said = d.inspect(job)
+			return f.said.err
+		})
+		d.logPanic(f, f.said.err)
 	}()
 	return answered
 }
 
+// logPanic logs err with its stack if it is a recovered panic.
+func (d *Desk) logPanic(f *flight, err error) {
+	if stack := inspection.PanicStack(err); stack != "" {
+		d.log.Error("a frame caused a panic; please report it", "frame", f.job.Frame.Key.String(), "err", err, "stack", stack)
+	}
+}
+
 // inspect calls the engine and believes no PASS that no model spoke. The flight holds the image bytes until the answer
 // is there, for fly waits for late answers too.
-func (d *Desk) inspect(job inspection.Job) (r reply) {
-	defer func() {
-		if p := recover(); p != nil {
-			d.log.Error("inspector panicked; the frame is answered by the fallback", "frame", job.Frame.Key.String(), "panic", p, "stack", string(debug.Stack()))
-			r = reply{err: fmt.Errorf("inspector panicked: %v", p)}
-		}
-	}()
+func (d *Desk) inspect(job inspection.Job) reply {
 	j, err := d.engine.Inspect(d.judging, job)
 	switch {
 	case err != nil:

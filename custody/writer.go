@@ -187,7 +187,7 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 	defer clear(entries) // or they would keep alive what they point to
 	began := time.Now()
 	w.began = began
-	err := w.store.Commit(ctx, entries)
+	err := inspection.Guard(func() error { return w.store.Commit(ctx, entries) }) // the store rolls back
 	if err != nil {
 		w.m.commitErrors.Inc()
 		return fmt.Errorf("commit: %w", err)

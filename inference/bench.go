@@ -26,7 +26,12 @@ func (x bench) Run(ctx context.Context, s plan.Setting) ([]time.Duration, error)
 	took, errs := make([]time.Duration, s.Callers), make([]error, s.Callers)
 	var callers sync.WaitGroup
 	for i := range s.Callers {
-		callers.Go(func() { took[i], errs[i] = x.once(ctx, s) })
+		callers.Go(func() {
+			errs[i] = inspection.Guard(func() (err error) {
+				took[i], err = x.once(ctx, s)
+				return err
+			})
+		})
 	}
 	callers.Wait()
 	return took, errors.Join(errs...)

@@ -118,7 +118,7 @@ func (f *tiled) rest(ctx context.Context) error {
 				if at >= len(f.grid.Tiles) {
 					return
 				}
-				if err := f.do(ctx, at); err != nil {
+				if err := inspection.Guard(func() error { return f.do(ctx, at) }); err != nil {
 					once.Do(func() { failed = err })
 					cancel()
 				}

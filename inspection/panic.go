@@ -1,0 +1,34 @@
+package inspection
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+)
+
+// PanicError is a panic that Guard recovered. Whoever handles it logs Stack, which is not for clients.
+type PanicError struct {
+	Value any
+	Stack string
+}
+
+func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
+
+// Guard returns the error of f, or a *PanicError if f panics. Goroutines that work for one call run under it: a panic
+// that nobody recovers ends the node, and with it every line.
+func Guard(f func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = &PanicError{Value: v, Stack: string(debug.Stack())}
+		}
+	}()
+	return f()
+}
+
+// PanicStack returns the stack of the panic that err wraps, or "" if it wraps none.
+func PanicStack(err error) string {
+	if p, ok := errors.AsType[*PanicError](err); ok {
+		return p.Stack
+	}
+	return ""
+}
