@@ -41,6 +41,11 @@ const (
 	maxPassword = 1000
 	// slowest is how long a name has to wait after many wrong passwords. It is never locked out: an operator must get to the station.
 	slowest = 5 * time.Second
+	// slowestAddress is the same for an address. It keeps a flood of names from filling a core with hashes, and is
+	// short because the users of a proxy share it.
+	slowestAddress = time.Second
+	// addressQueueLimit is how long an attempt waits behind others from its address.
+	addressQueueLimit = 10 * time.Second
 )
 
 // people knows the accounts and who is logged in.
@@ -49,10 +54,11 @@ type people struct {
 	log     *slog.Logger
 	hashing chan struct{} // holds one: a hash takes a core and 64 MiB for a tenth of a second, and frames need both
 
+	byName, byAddress *throttle
+
 	mu       sync.Mutex
 	accounts map[string]Account
 	sessions map[string]*session // by the digest of their token
-	wrong    map[string]failures // by name, of those that there are
 }
 
 // session is somebody who logged in.
@@ -63,14 +69,9 @@ type session struct {
 	idle  *time.Timer
 }
 
-// failures are wrong passwords for one name, in a row.
-type failures struct {
-	count int
-	until time.Time // no other one is looked at before
-}
-
 func newPeople(ledger Ledger, log *slog.Logger) *people {
-	p := &people{log: log, hashing: make(chan struct{}, 1), accounts: map[string]Account{}, sessions: map[string]*session{}, wrong: map[string]failures{}}
+	p := &people{log: log, hashing: make(chan struct{}, 1), accounts: map[string]Account{}, sessions: map[string]*session{}}
+	p.byName, p.byAddress = newThrottle(slowest), newThrottle(slowestAddress)
 	p.register = register{kind: accountKind, ledger: ledger, enter: p.enter, acts: map[string]inspection.Act{}}
 	return p
 }
@@ -188,14 +189,31 @@ func (p *people) find(name string) (Account, bool) {
 // errWrong does not say which of the two it is.
 var errWrong = fmt.Errorf("%w: name or password is wrong", inspection.ErrUnauthenticated)
 
-// LogIn returns the token of a new session, 256 random bits, and who it is for. It lasts until half an hour after its last call. After wrong
-// passwords for one name the next one is looked at later and later, up to 5 s. ErrUnauthenticated.
-func (b *Book) LogIn(ctx context.Context, name, password string) (token string, who Principal, err error) {
+var errLoginQueue = fmt.Errorf("%w: too many logins from your address are waiting: try again", inspection.ErrOverloaded)
+
+// LogIn returns the token of a new session, 256 random bits, and who it is for. It lasts until half an hour after its
+// last call. from is the client's address without its port. Each address and each name, known or not, gets one attempt
+// at a time, so a flood from one address is at most one attempt ahead of anybody else. ErrUnauthenticated;
+// ErrOverloaded after 10 s in the queue of the address.
+func (b *Book) LogIn(ctx context.Context, from, name, password string) (token string, who Principal, err error) {
 	p := b.people
 	name = inspection.CleanName(name)
-	if err := p.slow(ctx, name); err != nil {
+	queued, cancel := context.WithTimeoutCause(ctx, addressQueueLimit, errLoginQueue)
+	defer cancel()
+	var a Account
+	err = p.byAddress.do(queued, from, func() error {
+		return p.byName.do(ctx, digest(name), func() (err error) { // a digest, because a name may be long
+			a, err = p.checkPassword(ctx, name, password)
+			return err
+		})
+	})
+	if err != nil {
 		return "", Principal{}, err
 	}
+	return p.begin(a)
+}
+
+func (p *people) checkPassword(ctx context.Context, name, password string) (Account, error) {
 	a, ok := p.find(name)
 	salt := a.Salt
 	if !ok || a.Removed || len(password) > maxPassword {
@@ -203,42 +221,12 @@ func (b *Book) LogIn(ctx context.Context, name, password string) (token string, 
 	}
 	hash, err := p.hashPassword(ctx, password, salt)
 	if err != nil {
-		return "", Principal{}, err
+		return Account{}, err
 	}
 	if !ok || a.Removed || subtle.ConstantTimeCompare(hash, a.Hash) != 1 {
-		p.failed(name, ok)
-		return "", Principal{}, errWrong
+		return Account{}, errWrong
 	}
-	return p.begin(a)
-}
-
-// slow waits where the last passwords for a name were wrong.
-func (p *people) slow(ctx context.Context, name string) error {
-	p.mu.Lock()
-	wait := time.Until(p.wrong[name].until)
-	p.mu.Unlock()
-	if wait <= 0 {
-		return nil
-	}
-	select {
-	case <-time.After(wait):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// failed notes a wrong password. Names that there are not would fill memory.
-func (p *people) failed(name string, known bool) {
-	if !known {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	f := p.wrong[name]
-	f.count++
-	f.until = time.Now().Add(min(slowest, 100*time.Millisecond<<min(f.count, 10)))
-	p.wrong[name] = f
+	return a, nil
 }
 
 func (p *people) begin(a Account) (string, Principal, error) {
@@ -252,7 +240,6 @@ func (p *people) begin(a Account) (string, Principal, error) {
 	if now := p.accounts[a.Name]; now.Removed || !now.At.Equal(a.At) {
 		return "", Principal{}, errWrong // it was changed while the password was looked at
 	}
-	delete(p.wrong, a.Name)
 	s.idle = time.AfterFunc(idleLimit, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()

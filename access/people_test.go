@@ -28,7 +28,7 @@ func TestAccountOutlivesARestartAndItsSessionDoesNot(t *testing.T) {
 	if err := b.AddAccount(t.Context(), "root", anna, password); !errors.Is(err, inspection.ErrExists) {
 		t.Errorf("a second account of that name: got %v, want ErrExists", err)
 	}
-	token, who, err := b.LogIn(t.Context(), "anna ", password) // a scanner's blank
+	token, who, err := b.LogIn(t.Context(), "10.0.0.1", "anna ", password) // a scanner's blank
 	if err != nil || who.Role != access.Reviewer || !who.Sees("L3") || who.Sees("L4") {
 		t.Fatalf("got %+v, %v, want anna with her line", who, err)
 	}
@@ -37,7 +37,7 @@ func TestAccountOutlivesARestartAndItsSessionDoesNot(t *testing.T) {
 	if _, _, err := b.Session(token); !errors.Is(err, inspection.ErrUnauthenticated) {
 		t.Errorf("a session of before the restart: got %v, want ErrUnauthenticated", err)
 	}
-	if _, _, err := b.LogIn(t.Context(), "anna", password); err != nil {
+	if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("after a restart: got %v", err)
 	}
 	if all := b.Accounts(); len(all) != 1 || all[0].Name != "anna" || all[0].By != "root" || all[0].Hash != nil || all[0].Salt != nil {
@@ -53,7 +53,7 @@ func TestWrongPasswordsSayNothing(t *testing.T) {
 	}
 	var told []string
 	for _, name := range []string{"anna", "nobody", ""} {
-		_, _, err := b.LogIn(t.Context(), name, "wrong horse")
+		_, _, err := b.LogIn(t.Context(), "10.0.0.1", name, "wrong horse")
 		if !errors.Is(err, inspection.ErrUnauthenticated) {
 			t.Fatalf("%q: got %v, want ErrUnauthenticated", name, err)
 		}
@@ -110,7 +110,7 @@ func TestSessionsEnd(t *testing.T) {
 		if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
 			t.Fatal(err)
 		}
-		token, _, err := b.LogIn(t.Context(), "anna", password)
+		token, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -151,16 +151,16 @@ func TestSessionsAndTriesInTime(t *testing.T) {
 		}
 		began := time.Now()
 		for range 12 {
-			if _, _, err := b.LogIn(t.Context(), "anna", "wrong horse"); err == nil {
+			if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", "wrong horse"); err == nil {
 				t.Fatal("a wrong password is taken")
 			}
 		}
-		token, _, err := b.LogIn(t.Context(), "anna", password)
+		token, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password)
 		if took := time.Since(began); err != nil || took < 20*time.Second || took > time.Minute {
 			t.Errorf("after 12 wrong passwords: got %v after %v, want the right one taken after 20 s to a minute", err, took)
 		}
 		began = time.Now()
-		if _, _, err := b.LogIn(t.Context(), "anna", password); err != nil || time.Since(began) > 0 {
+		if _, _, err := b.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil || time.Since(began) > 0 {
 			t.Errorf("after a right one: got %v after %v, want no waiting", err, time.Since(began))
 		}
 		_, valid, err := b.Session(token)
@@ -189,7 +189,7 @@ func TestAccountsAreLearned(t *testing.T) {
 	if err := there.Learn(t.Context(), here.Acts()); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := there.LogIn(t.Context(), "anna", password); err != nil {
+	if _, _, err := there.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("an account of another node: got %v", err)
 	}
 	_, valid, err := there.Identify(key)

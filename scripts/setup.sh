@@ -84,6 +84,19 @@ install_onnxruntime() {
     "$digest" "$ASSAY_ONNXRUNTIME_OWN" "115 MB"
 }
 
+# A test puts a node behind nginx. The package is unpacked, not installed: that would start a web server on port 80.
+unpack_nginx() {
+  local dir=$ASSAY_ROOT/.tools/nginx as_root=()
+  if [ -x "$dir/usr/sbin/nginx" ] || command -v nginx >/dev/null; then return; fi
+  command -v apt-get >/dev/null || die "the tests need nginx, and this is not Debian. Put nginx on PATH, then run this again."
+  [ "$(id -u)" -eq 0 ] || as_root=(sudo)
+  mkdir -p "$dir"
+  (cd "$dir" && { apt-get -qq download nginx || { "${as_root[@]}" apt-get -q update && apt-get -qq download nginx; }; } &&
+    dpkg-deb -x nginx_*.deb . && rm nginx_*.deb) ||
+    die "Debian's nginx could not be unpacked. Put nginx on PATH, then run this again."
+}
+
 need_programs
 install_debian_packages
 install_onnxruntime
+if [ "${1:-}" = tests ]; then unpack_nginx; fi

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -129,6 +130,9 @@ func (s *Server) status(ctx context.Context) NodeStatus {
 	if s.isDraining() {
 		st.Ready = false
 		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")
+	}
+	if len(access.Caller(ctx).Lines) > 0 && len(st.Warnings) > 0 { // they name stations and serials of any line
+		st.Warnings = []string{fmt.Sprintf("warnings of this node: %d; a credential without --line can read them", len(st.Warnings))}
 	}
 	return st
 }

@@ -94,6 +94,11 @@ func (s *Server) fail(ctx context.Context, what string, err error) error {
 
 // logFault writes what the client is not told: a fault of the node is an error, what passes by itself a warning.
 func (s *Server) logFault(ctx context.Context, o outcome, what string, err error) {
+	if stack := inspection.PanicStack(err); stack != "" {
+		s.metrics.panics.Inc()
+		s.log.ErrorContext(ctx, "a call panicked; please report it", "request", what, "err", err, "stack", stack)
+		return
+	}
 	level := slog.LevelWarn
 	if o.code == codes.Internal {
 		level = slog.LevelError

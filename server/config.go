@@ -30,7 +30,7 @@ type Config struct {
 	MaxStreams    int   // streams that one connection may have open; must be positive
 
 	HelloTimeout time.Duration // how long a camera's stream may be open without Hello; must be positive
-	PollInterval time.Duration // how often the readiness of recipes is looked at for those who watch their health; must be positive
+	PollInterval time.Duration // how often readiness is computed for probes and health watches; must be positive
 }
 
 // MaxMessageBytes is the largest message of every service but InspectionService, in bytes.

@@ -338,7 +338,7 @@ type Access interface {
 	// Keys returns all keys by name, without their secrets.
 	Keys() []access.Key
 	// LogIn returns the token of a session and who it is for, or ErrUnauthenticated. LogOut ends it.
-	LogIn(ctx context.Context, name, password string) (token string, who access.Principal, err error)
+	LogIn(ctx context.Context, from, name, password string) (token string, who access.Principal, err error)
 	LogOut(token string)
 	// Session returns who logged in, as Identify does.
 	Session(token string) (access.Principal, context.Context, error)

@@ -52,6 +52,7 @@ func (g gate) Accept() (net.Conn, error) {
 type visitor struct {
 	access.Principal
 	valid context.Context // ends with his certificate; nil: he showed none
+	conn  *meteredConn    // of a gRPC call; nil: a local one
 }
 
 // AuthType implements credentials.AuthInfo.
@@ -91,6 +92,8 @@ func (d doorkeeper) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
 	who, err := certified(d.certificates, tlsInfo.State)
+	who.conn, _ = v.Conn.(*meteredConn)
+	who.conn.promote(who.valid)
 	return secured, who, err
 }
 
@@ -123,7 +126,7 @@ func certified(by Certificates, state tls.ConnectionState) (visitor, error) {
 	if err != nil || !found {
 		return visitor{}, err
 	}
-	return visitor{who, by.Valid(state)}, nil
+	return visitor{Principal: who, valid: by.Valid(state)}, nil
 }
 
 // userOf returns the user at the other end of control.sock, who is an admin because the socket's mode let him in.
@@ -156,10 +159,10 @@ func (s *Server) identify(by visitor, authorization string) (access.Principal, c
 }
 
 // permit returns the context of a call with who calls in it, as identify said, or why he may not make it.
-func permit(ctx context.Context, right access.Right, who access.Principal, err error) (context.Context, error) {
-	if right != access.Anybody { // where anybody may call, a wrong key is as good as none
+func permit(ctx context.Context, r rule, who access.Principal, err error) (context.Context, error) {
+	if r.right != access.Anybody { // where anybody may call, a wrong key is as good as none
 		if err == nil {
-			err = who.Check(right)
+			err = r.check(who)
 		}
 		if err != nil {
 			return ctx, err

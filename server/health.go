@@ -84,7 +84,7 @@ func (s *Server) health(ctx context.Context, service string) healthgrpc.HealthCh
 		true: healthgrpc.HealthCheckResponse_SERVING, false: healthgrpc.HealthCheckResponse_NOT_SERVING,
 	}
 	if service == "" {
-		return serving[s.status(ctx).Ready]
+		return serving[s.ready(ctx)]
 	}
 	if name, ok := strings.CutPrefix(service, healthRecipe); ok {
 		for _, r := range s.deps.Catalog.Recipes() {
@@ -94,4 +94,33 @@ func (s *Server) health(ctx context.Context, service string) healthgrpc.HealthCh
 		}
 	}
 	return healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN
+}
+
+// statusTimeout bounds one computation of the shared readiness.
+const statusTimeout = 10 * time.Second
+
+// readiness caches whether the node is ready. The status behind it reads the database and all metrics.
+type readiness struct {
+	turn  chan struct{} // a lock that a cancelled call can stop waiting for
+	at    time.Time
+	ready bool
+}
+
+// ready answers probes and health watches. The status is computed once per PollInterval for all of them.
+func (s *Server) ready(ctx context.Context) bool {
+	r := &s.readiness
+	select {
+	case r.turn <- struct{}{}:
+		defer func() { <-r.turn }()
+	case <-ctx.Done():
+		return false
+	}
+	if time.Since(r.at) >= s.cfg.PollInterval {
+		// A caller who hangs up must not make the node unready for the others.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
+		defer cancel()
+		r.ready = s.status(ctx).Ready
+		r.at = time.Now()
+	}
+	return r.ready && !s.isDraining()
 }

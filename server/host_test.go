@@ -23,6 +23,7 @@ func (d *door) ask(t *testing.T, method, path, host, body string) (status int, h
 	defer func() { _ = conn.Close() }()
 	head := fmt.Sprintf("%s %s HTTP/1.0\r\nContent-Length: %d\r\n", method, path, len(body))
 	if host != "" {
+		head = strings.Replace(head, "HTTP/1.0", "HTTP/1.1", 1)
 		head += "Host: " + host + "\r\nOrigin: http://" + host + "\r\nSec-Fetch-Site: same-origin\r\n"
 	}
 	if _, err := conn.Write([]byte(head + "\r\n" + body)); err != nil {

@@ -18,6 +18,7 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/assay-vision/assay/access"
+	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -51,6 +52,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	}
 	// Pages that a browser shows must not act on a node that it can reach, or for who is logged in there.
 	known := onlyKnownHosts(s.cfg.Hosts, http.NewCrossOriginProtection().Handler(mux.mux))
+	known = s.guardHTTP(s.meterHTTP(s.refuseProxied(known)))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("X-Content-Type-Options", "nosniff") // what a camera sent is never run as anything
@@ -80,9 +82,11 @@ func (s *Server) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 // handleReadyz: 200 while frames that are taken are judged and recorded, else 503, both with the reasons and the warnings for who may
 // know them.
 func (s *Server) handleReadyz(w http.ResponseWriter, r *http.Request) {
-	st := s.status(r.Context())
-	if !access.Caller(r.Context()).Role.May(access.Observe) {
-		st.Reasons, st.Warnings = nil, nil
+	var st NodeStatus
+	if access.Caller(r.Context()).Role.May(access.Observe) {
+		st = s.status(r.Context())
+	} else {
+		st.Ready = s.ready(r.Context())
 	}
 	httpStatus := http.StatusOK
 	if !st.Ready {
@@ -134,8 +138,28 @@ func (s *Server) handleImage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer func() { _ = content.Close() }()
+	w.Header().Set("Vary", "Sec-Fetch-Dest")
+	if err := s.checkForBrowser(r, content, info); err != nil {
+		s.failHTTP(w, r, fmt.Errorf("image of result %s: %w", id, err))
+		return
+	}
 	imageHeader(w.Header(), string(id), info)
 	http.ServeContent(w, r, "", time.Time{}, content)
+}
+
+// checkForBrowser checks signature and size of an image that a browser is about to decode: it picks its decoder by the
+// bytes, whatever Content-Type says. Other clients get the bytes unchecked, as evidence.
+func (s *Server) checkForBrowser(r *http.Request, content io.Reader, info inspection.ImageInfo) error {
+	dest := r.Header.Get("Sec-Fetch-Dest")
+	download := dest != "image" && info.Format != inspection.FormatJPEG && info.Format != inspection.FormatPNG
+	if dest == "" || download {
+		return nil
+	}
+	data, err := io.ReadAll(content) // http.ServeContent seeks back
+	if err != nil {
+		return err
+	}
+	return imaging.CheckEncoded(data, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)})
 }
 
 func (s *Server) openImage(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {

@@ -30,11 +30,12 @@ func (g *inspectionService) Inspect(rpc grpc.BidiStreamingServer[assayv1.Inspect
 	s := g.srv
 	st := &stream{
 		srv: s, rpc: rpc, ctx: rpc.Context(),
-		out:   make(chan outgoing, s.cfg.Credits),
-		notes: make(chan struct{}, maxNotes),
+		out:      make(chan outgoing, s.cfg.Credits),
+		notes:    make(chan struct{}, maxNotes),
+		panicked: make(chan error, 1),
 	}
 	ended := make(chan error, 1)
-	s.tasks.Go(func() { ended <- st.receive() })
+	s.tasks.Go(func() { ended <- s.guard(st.ctx, "Inspect", st.receive) })
 	err := st.send(ended)
 	var who inspection.FrameKey
 	if st.greeted.Load() { // before that the receiver may still be writing it
@@ -132,7 +133,7 @@ func (st *stream) hello() error {
 		told.ordered, told.recipe = st.srv.deps.JobOrders.Changed(), st.order().Recipe
 	}
 	st.put(st.welcome(told))
-	st.srv.tasks.Go(func() { st.live(told) })
+	st.srv.tasks.Go(func() { st.guard(func() { st.live(told) }) })
 	return nil
 }
 

@@ -19,6 +19,8 @@ type metrics struct {
 	protocols *prometheus.CounterVec
 	peers     *prometheus.CounterVec
 	refused   prometheus.Counter
+	panics    prometheus.Counter
+	evicted   prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
@@ -48,6 +50,12 @@ func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
 		peers: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_server_peer_frames_total", Help: "Frames that other nodes sent, by whether they were judged or refused here.",
 		}, []string{"outcome"}),
+		panics: with.NewCounter(prometheus.CounterOpts{
+			Name: "assay_server_panics_total", Help: "Calls that ended in a panic. The log has the stack.",
+		}),
+		evicted: with.NewCounter(prometheus.CounterOpts{
+			Name: "assay_server_anonymous_evictions_total", Help: "Connections without a credential that were closed for exceeding the budget.",
+		}),
 		refused: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_refused_calls_total", Help: "Calls without a credential that lets them in.",
 		}),

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"runtime/debug"
 	"time"
 
 	"google.golang.org/grpc"
@@ -64,13 +63,11 @@ func (p *peerService) judge(ctx context.Context, job inspection.Job, answer *ass
 	if err := job.Frame.Validate(); err != nil {
 		return err
 	}
-	defer func() {
-		if r := recover(); r != nil {
-			s.log.Error("panic while judging for another node; please report it", "frame", job.Frame.Key.String(), "panic", r, "stack", string(debug.Stack()))
-			err = fmt.Errorf("panic while judging: %v", r)
-		}
-	}()
-	j, err := s.deps.Peer.Inspect(ctx, job)
+	var j inspection.Judgement
+	err = s.guard(ctx, "Judge "+job.Frame.Key.String(), func() (err error) {
+		j, err = s.deps.Peer.Inspect(ctx, job)
+		return err
+	})
 	if err == nil {
 		answer.Outcome = &assayv1.PeerAnswer_Judgement{Judgement: proto.FromJudgement(j)}
 	}

@@ -46,12 +46,13 @@ func (s *Server) handleLogin(w http.ResponseWriter, r *http.Request) {
 		s.failHTTP(w, r, fmt.Errorf("%w: the body is no JSON object with name and password", inspection.ErrInvalid))
 		return
 	}
-	token, who, err := s.deps.Access.LogIn(r.Context(), given.Name, given.Password)
+	token, who, err := s.deps.Access.LogIn(r.Context(), hostOf(r.RemoteAddr), given.Name, given.Password)
 	if err != nil {
 		s.failHTTP(w, r, err)
 		return
 	}
 	setSession(w, token, 0)
+	w.Header().Set("Clear-Site-Data", `"cache"`) // the previous user may not have logged out, and may see other lines
 	writeJSON(w, http.StatusOK, me(who))
 }
 

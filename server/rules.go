@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -16,55 +17,62 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// rules says which right each call needs. A server with a call that stands here twice, or not at all, does not start.
+// rules says which right each call needs, and whether it is of a line or of the node.
+// A server with a call that stands here twice, or not at all, does not start.
 var rules = rulebook{
-	access.Anybody: {
+	{access.Anybody, shared}: {
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch", // of the node itself; of recipes see healthService
 		"GET /healthz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
 		"POST /v1/login", "POST /v1/logout",
 	},
-	access.Inspect: {"/assay.v1.InspectionService/Inspect"},
-	access.Observe: {
+	{access.Inspect, ofLine}: {"/assay.v1.InspectionService/Inspect"},
+	{access.Observe, shared}: {
 		"/grpc.health.v1.Health/List",
 		"/assay.v1.NodeService/GetStatus", "/assay.v1.ClusterService/ListMembers",
-		"GET /metrics", "GET /v1/members",
+		"GET /v1/members",
 	},
-	access.Known: {"GET /v1/me", "GET /v1/job", "/assay.v1.JobService/GetJob"},
-	access.Read: {
+	{access.Observe, ofNode}: {"GET /metrics"},
+	{access.Known, shared}:   {"GET /v1/me"},
+	{access.Known, ofLine}:   {"GET /v1/job", "/assay.v1.JobService/GetJob"},
+	{access.Read, ofLine}: {
 		"/assay.v1.ResultService/GetResult", "/assay.v1.ResultService/ListResults", "/assay.v1.ResultService/WatchResults",
 		"/assay.v1.PartService/GetPart", "/assay.v1.PartService/ListParts", "/assay.v1.PartService/WatchParts",
-		"/assay.v1.PartService/MayPass", "/assay.v1.PartService/ListDeliveries",
-		"/assay.v1.RecipeService/ListRecipes", "/assay.v1.RecipeService/GetRecipe",
-		"/assay.v1.ModelService/ListModels", "/assay.v1.ModelService/GetModel", "/assay.v1.ModelService/ListActivations",
+		"/assay.v1.PartService/MayPass",
 		"GET /v1/results", "GET /v1/results/{id}", "GET /v1/results/{id}/image", "GET /v1/results/{id}/heatmap",
 		"GET /v1/results/{id}/view", "GET /v1/results/{id}/tiles/{level}/{place}",
 		"GET /v1/parts", "GET /v1/parts/{id}", "GET /v1/interlock",
+	},
+	{access.Read, ofNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
+	{access.Read, shared}: {
+		"/assay.v1.RecipeService/ListRecipes", "/assay.v1.RecipeService/GetRecipe",
+		"/assay.v1.ModelService/ListModels", "/assay.v1.ModelService/GetModel", "/assay.v1.ModelService/ListActivations",
 		"GET /v1/models", "GET /v1/activations", "GET /v1/recipes", "GET /v1/recipes/{name}/revisions/{revision}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/view",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/tiles/{level}/{place}",
 	},
-	access.Decide: {
+	{access.Decide, ofLine}: {
 		"/assay.v1.ResultService/Dispose", "POST /v1/results/{id}/dispositions",
 		"/assay.v1.PartService/DisposePart", "POST /v1/parts/{id}/dispositions",
 	},
-	access.Assign: {
-		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial", "/assay.v1.PartService/Replay",
+	{access.Assign, ofLine}: {
+		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial",
 		"/assay.v1.JobService/SetJob", "PUT /v1/job",
 	},
-	access.Manage: {
+	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
+	{access.Manage, ofNode}: {
 		"/assay.v1.ModelService/ProfileModel", "/assay.v1.ModelService/PushModel", "/assay.v1.ModelService/ActivateModel",
 		"/assay.v1.ModelService/RollbackModel", "/assay.v1.ModelService/RemoveModel",
 		"POST /v1/models/{name}/activate", "POST /v1/models/{name}/rollback", "DELETE /v1/models/{name}/versions/{version}",
 	},
-	access.Peer:  {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/ClaimFrame", "/assay.v1.PeerService/HandOver", "/assay.v1.PeerService/SetRunSerial", "/assay.v1.PeerService/ShareJobOrders"},
-	access.Share: {"/assay.v1.PeerService/ListActs"},
-	access.Maintain: {
+	{access.Peer, ofNode}:  {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/ClaimFrame", "/assay.v1.PeerService/HandOver", "/assay.v1.PeerService/SetRunSerial", "/assay.v1.PeerService/ShareJobOrders"},
+	{access.Share, ofNode}: {"/assay.v1.PeerService/ListActs"},
+	{access.Maintain, ofNode}: {
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 		"GET /debug/pprof/", "GET /debug/pprof/profile", "GET /debug/pprof/trace",
 	},
-	access.Administer: {
+	{access.Administer, ofNode}: {
 		"/assay.v1.AccessService/CreateKey", "/assay.v1.AccessService/ListKeys", "/assay.v1.AccessService/RevokeKey",
 		"/assay.v1.AccessService/CreateAccount", "/assay.v1.AccessService/ListAccounts", "/assay.v1.AccessService/RemoveAccount",
 		"/assay.v1.AccessService/Invite",
@@ -72,15 +80,41 @@ var rules = rulebook{
 		"/assay.v1.CertificateService/ListCertificates", "/assay.v1.CertificateService/IssueCertificate",
 		"/assay.v1.CertificateService/RevokeCertificate", "/assay.v1.CertificateService/ReplaceCA",
 	},
-	access.Join: {"/assay.v1.AccessService/JoinCluster"},
+	{access.Join, ofNode}: {"/assay.v1.AccessService/JoinCluster"},
 }
 
-// rulebook lists calls by the right that they need: gRPC's by their full name, HTTP's by their pattern.
-type rulebook map[access.Right][]string
+// scope says what a call means to a credential that is limited to lines.
+type scope uint8
 
-// rights returns the right of each call.
-func (b rulebook) rights() map[string]access.Right {
-	rights := map[string]access.Right{}
+const (
+	ofNode scope = iota // it affects or shows all lines, and is refused
+	ofLine              // its handler confines it to the caller's lines, see lines.go
+	shared              // it is of the node, but only reads what every line needs, such as recipes
+)
+
+type rule struct {
+	right access.Right
+	scope scope
+}
+
+// check returns ErrUnauthenticated or ErrForbidden if the rule does not admit the caller.
+func (r rule) check(who access.Principal) error {
+	if err := who.Check(r.right); err != nil {
+		return err
+	}
+	if r.scope == ofNode && len(who.Lines) > 0 {
+		return fmt.Errorf("%w: this call concerns all lines of the node, and the credential of %s is limited to %s: use one made without --line",
+			inspection.ErrForbidden, who.Name, strings.Join(who.Lines, ", "))
+	}
+	return nil
+}
+
+// rulebook lists calls by their rule: gRPC's by their full name, HTTP's by their pattern.
+type rulebook map[rule][]string
+
+// rights returns the rule of each call.
+func (b rulebook) rights() map[string]rule {
+	rights := map[string]rule{}
 	for right, calls := range b {
 		for _, call := range calls {
 			if _, twice := rights[call]; twice {
@@ -131,7 +165,13 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 		authorization = values[0]
 	}
 	who, valid, err := s.identify(by, authorization)
+	if err == nil {
+		by.conn.promote(valid)
+	}
 	admitted, err := permit(ctx, right, who, err)
+	if by.Role == access.Local {
+		err = cmp.Or(checkDirect(call.Header), err)
+	}
 	if valid != nil {
 		admitted = context.WithValue(admitted, validKey{}, valid)
 	}
@@ -139,6 +179,9 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 		s.metrics.refused.Inc()
 		o := code(err)
 		return ctx, status.Error(o.code, o.text)
+	}
+	if by.conn.anonymous() {
+		context.AfterFunc(ctx, by.conn.beginCall())
 	}
 	return admitted, nil
 }

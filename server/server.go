@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -22,7 +23,6 @@ import (
 	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -42,8 +42,10 @@ type Server struct {
 	grpcListener net.Listener
 	sockets      []net.Listener // Unix sockets that gRPC is served on too
 	httpListener net.Listener
-	rights       map[string]access.Right // by the call
+	rights       map[string]rule // by the call
 
+	anonymous anonymousBudget
+	readiness readiness
 	connected connected
 	viewer    *viewer
 
@@ -76,6 +78,8 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	}
 	s.viewer = newViewer(cfg.MaxPixels, s.log, s.draining)
 	s.metrics = newMetrics(deps.Registerer, func() float64 { return float64(s.budget.inUse()) })
+	s.anonymous.evicted = s.metrics.evicted
+	s.readiness.turn = make(chan struct{}, 1)
 	s.grpc = grpc.NewServer(append(proto.ServerOptions(cfg.MaxFrameBytes, MaxMessageBytes), s.transport()...)...)
 	s.register()
 	routes, patterns := s.routes()
@@ -89,7 +93,9 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		WriteTimeout:      2 * time.Minute, // an image of the largest size over a slow line
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    32 << 10,
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
+		ErrorLog:          log.New(&sampledLog{log: s.log}, "", 0),
+		ConnContext:       withConn,
+		HTTP2:             &http.HTTP2Config{MaxReadFrameSize: 16 << 10}, // a frame's buffer is allocated before its bytes arrive
 	}
 	return s, nil
 }
@@ -135,8 +141,9 @@ func (s *Server) transport() []grpc.ServerOption {
 	}
 	return []grpc.ServerOption{
 		grpc.Creds(keeper),
-		grpc.InTapHandle(s.admit),
-		grpc.ChainStreamInterceptor(endsWithCredential),
+		grpc.InTapHandle(s.guardAdmit),
+		grpc.UnaryInterceptor(s.guardUnary),
+		grpc.ChainStreamInterceptor(s.guardStream, endsWithCredential),
 		grpc.MaxConcurrentStreams(uint32(s.cfg.MaxStreams)),
 		grpc.MaxHeaderListSize(16 << 10),
 		grpc.ConnectionTimeout(10 * time.Second),
@@ -171,13 +178,13 @@ func (s *Server) GRPCAddr() string { return s.grpcListener.Addr().String() }
 func (s *Server) HTTPAddr() string { return s.httpListener.Addr().String() }
 
 func (s *Server) grpcListeners() []net.Listener {
-	by := local
+	lis, by := s.grpcListener, local
 	if s.cfg.Asks(s.cfg.GRPCAddress) {
-		by = network
+		lis, by = meteredListener{lis, &s.anonymous}, network
 	} else if s.deps.LocalPeers != nil {
 		by = localOrPeer
 	}
-	return append([]net.Listener{gate{s.grpcListener, by}}, s.sockets...)
+	return append([]net.Listener{gate{lis, by}}, s.sockets...)
 }
 
 // serveHTTP answers on the one port of HTTP: over TLS where it asks who calls.
@@ -186,7 +193,7 @@ func (s *Server) serveHTTP() error {
 		return s.http.Serve(s.httpListener)
 	}
 	s.http.TLSConfig = s.deps.Certificates.Server()
-	return s.http.ServeTLS(s.httpListener, "", "")
+	return s.http.ServeTLS(meteredListener{s.httpListener, &s.anonymous}, "", "")
 }
 
 // closeListeners closes those that are open. A server that served has closed them itself.

@@ -35,9 +35,10 @@ type stream struct {
 	recipe  string              // of frames that name none
 	greeted atomic.Bool         // Hello was accepted
 
-	out   chan outgoing // to the sender
-	open  atomic.Int64  // frames without an answer
-	notes chan struct{} // a place for each note that is being recorded
+	out      chan outgoing // to the sender
+	open     atomic.Int64  // frames without an answer
+	notes    chan struct{} // a place for each note that is being recorded
+	panicked chan error    // the status after a panic in one of its goroutines
 
 	mu      sync.Mutex
 	closing bool           // nothing more is taken
@@ -66,6 +67,8 @@ func (st *stream) send(ended <-chan error) error {
 				return err
 			}
 			return st.finish(nil)
+		case err := <-st.panicked:
+			return st.finish(err) // frames beside the one that panicked still get their answers
 		case <-st.srv.draining:
 			return st.finish(errDraining)
 		case <-st.ctx.Done():
@@ -104,6 +107,9 @@ func (st *stream) finish(end error) error {
 				if err := st.write(<-st.out); err != nil {
 					return err
 				}
+			}
+			if len(st.panicked) > 0 {
+				return <-st.panicked
 			}
 			return end
 		}
@@ -171,7 +177,7 @@ func (st *stream) start(f func()) bool {
 	st.work.Add(1)
 	st.srv.tasks.Go(func() {
 		defer st.work.Done()
-		f()
+		st.guard(f)
 	})
 	return true
 }

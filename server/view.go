@@ -247,7 +247,7 @@ func (v *viewer) run() {
 				got.err = missing
 			}
 			if got.err == nil {
-				got = held.cut(worker, j)
+				got.err = inspection.Guard(func() error { got = held.cut(worker, j); return got.err })
 			}
 			j.reply <- got
 			idle.Reset(heldFor)

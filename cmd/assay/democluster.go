@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"

@@ -1,7 +1,11 @@
 package imaging
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"image/jpeg"
+	"image/png"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -99,4 +103,28 @@ func readRawHeader(im inspection.Image, limits Limits) (Header, error) {
 		return Header{}, fmt.Errorf("%w: stride %d, at most %d bytes are taken", inspection.ErrImageTooLarge, im.Stride, limits.MaxBytes)
 	}
 	return h, im.Validate()
+}
+
+// CheckEncoded must pass before data goes to a decoder that picks the format by itself, as OpenCV and browsers do. It
+// requires the full signature of JPEG or PNG and a declared size within limits. Unlike ReadHeader it accepts variants
+// that no model takes, such as 16 bits a sample. Errors wrap inspection.ErrImage or inspection.ErrImageTooLarge.
+func CheckEncoded(data []byte, limits Limits) error {
+	format, readConfig := inspection.FormatPNG, png.DecodeConfig
+	switch {
+	case bytes.HasPrefix(data, []byte(pngSignature)):
+	case bytes.HasPrefix(data, []byte{0xFF, 0xD8, 0xFF}):
+		format, readConfig = inspection.FormatJPEG, jpeg.DecodeConfig
+	default:
+		return fmt.Errorf("%w: the bytes have the signature of neither JPEG nor PNG: download them to see what they are", inspection.ErrImage)
+	}
+	im := inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)}
+	if _, err := ReadHeader(im, limits); err == nil || errors.Is(err, inspection.ErrImageTooLarge) {
+		return err
+	}
+	c, err := readConfig(bytes.NewReader(data))
+	if err != nil {
+		return fmt.Errorf("%w: its size cannot be read: %w", inspection.ErrImage, err)
+	}
+	// Whether such a JPEG is progressive is unknown, so the stricter limit applies.
+	return Header{Width: c.Width, Height: c.Height, Progressive: format == inspection.FormatJPEG}.check(im, limits.orDefault())
 }

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	_ "image/jpeg" // for the size of what ReadHeader refuses
-	_ "image/png"
 
 	"gocv.io/x/gocv"
 
@@ -39,12 +37,8 @@ func (w *Worker) Show(im inspection.Image, dst *Picture) error {
 
 // salvage writes into p what OpenCV, which is less strict, can read of a picture.
 func (p *Picture) salvage(data []byte, limits Limits) error {
-	declared, _, err := image.DecodeConfig(bytes.NewReader(data))
-	if err != nil {
+	if err := CheckEncoded(data, limits); err != nil {
 		return err
-	}
-	if declared.Height <= 0 || declared.Width > limits.MaxPixels/declared.Height {
-		return inspection.ErrImageTooLarge
 	}
 	seen, err := gocv.IMDecode(data, gocv.IMReadAnyDepth|gocv.IMReadAnyColor)
 	if err != nil {

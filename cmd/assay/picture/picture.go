@@ -4,6 +4,7 @@ package picture
 
 import (
 	"bytes"
+	"fmt"
 	"image"
 	"image/color"
 	"image/draw"
@@ -18,6 +19,9 @@ import (
 
 // headerBytes is what of a file is read for its size: more than cameras write before the pixels.
 const headerBytes = 1 << 20
+
+// maxPixels bounds what Decode allocates for a header. It is four times what a node takes by default.
+const maxPixels = 512 << 20
 
 // Size reads the upright size in px, from the file's header where that comes first.
 func Size(file string) (image.Point, error) {
@@ -49,12 +53,20 @@ func Size(file string) (image.Point, error) {
 func Decode(data []byte) (im image.Image, lossy bool, err error) {
 	kind := formats.KindOf(data)
 	if kind != formats.JPEG && kind != formats.PNG {
-		raw, err := formats.Read(data, formats.Options{})
+		raw, err := formats.Read(data, formats.Options{MaxBytes: maxPixels})
 		if err != nil {
 			return nil, false, err
 		}
 		im, err = Frame(raw)
 		return im, false, err
+	}
+	declared, _, err := image.DecodeConfig(bytes.NewReader(data))
+	if err != nil {
+		return nil, false, err
+	}
+	if int64(declared.Width)*int64(declared.Height) > maxPixels {
+		return nil, false, fmt.Errorf("%w: the header declares %d x %d px, at most %d px are read",
+			inspection.ErrImageTooLarge, declared.Width, declared.Height, maxPixels)
 	}
 	stored, _, err := image.Decode(bytes.NewReader(data))
 	if err != nil {

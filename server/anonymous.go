@@ -1,0 +1,227 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+const (
+	// anonymousSlots bounds the connections and open calls of all callers without a credential, on both ports together.
+	anonymousSlots = 256
+	// anonymousBytes is what such a connection may send until its calls have ended: a handshake, headers and a login.
+	anonymousBytes = 64 << 10
+	// anonymousGrace is how long a connection over anonymousBytes stays open without being read. In that time a
+	// credential that has arrived is checked, or the refusal reaches the client.
+	anonymousGrace = 5 * time.Second
+)
+
+var errAnonymousBytes = errors.New("too many bytes from a caller without a credential")
+
+// anonymousBudget bounds what network connections may hold before they show a credential. It never refuses a new
+// connection, which may be a camera's: it closes the oldest one of the address that holds the most.
+type anonymousBudget struct {
+	evicted prometheus.Counter
+
+	mu    sync.Mutex
+	conns []*meteredConn // oldest first
+}
+
+// meteredListener charges its connections to the budget.
+type meteredListener struct {
+	net.Listener
+	budget *anonymousBudget
+}
+
+func (l meteredListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	c := &meteredConn{Conn: conn, budget: l.budget, host: hostOf(conn.RemoteAddr().String()), wake: make(chan struct{}, 1)}
+	c.demote()
+	return c, nil
+}
+
+// hostOf returns an address without its port.
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+// charge applies a change that takes at most one more slot, and evicts a connection if there was none left.
+func (b *anonymousBudget) charge(change func()) {
+	b.mu.Lock()
+	change()
+	victim := b.victim()
+	b.remove(victim)
+	b.mu.Unlock()
+	if victim != nil {
+		b.evicted.Inc()
+		_ = victim.Close()
+	}
+}
+
+// victim returns nil while the budget holds. mu is held.
+func (b *anonymousBudget) victim() *meteredConn {
+	total, byHost := 0, map[string]int{}
+	for _, c := range b.conns {
+		total += 1 + c.calls
+		byHost[c.host] += 1 + c.calls
+	}
+	if total <= anonymousSlots {
+		return nil
+	}
+	return slices.MaxFunc(b.conns, func(x, y *meteredConn) int { return byHost[x.host] - byHost[y.host] }) // the first of equals
+}
+
+// remove frees the slots of a connection. mu is held.
+func (b *anonymousBudget) remove(c *meteredConn) {
+	b.conns = slices.DeleteFunc(b.conns, func(other *meteredConn) bool { return other == c })
+}
+
+// meteredConn is a network connection below TLS.
+type meteredConn struct {
+	net.Conn
+	budget    *anonymousBudget
+	host      string
+	trusted   atomic.Bool // it showed a credential that is still valid
+	closed    atomic.Bool
+	allowance atomic.Int64  // bytes that it may still send while it is not trusted
+	wake      chan struct{} // one of the three above changed
+
+	// Guarded by budget.mu.
+	calls   int         // open ones without a credential
+	unwatch func() bool // stops waiting for the end of its credential; nil: it showed none
+}
+
+// anonymous reports whether a connection counts against the budget. A local one, which is nil, does not.
+func (c *meteredConn) anonymous() bool { return c != nil && !c.trusted.Load() }
+
+// promote takes the connection out of the budget until valid ends.
+func (c *meteredConn) promote(valid context.Context) {
+	if !c.anonymous() || valid == nil {
+		return
+	}
+	c.budget.mu.Lock()
+	defer c.budget.mu.Unlock()
+	if c.closed.Load() || c.trusted.Swap(true) {
+		return
+	}
+	c.budget.remove(c)
+	c.unwatch = context.AfterFunc(valid, c.demote)
+	c.signal()
+}
+
+func (c *meteredConn) demote() {
+	c.budget.charge(func() {
+		if !c.closed.Load() {
+			c.allowance.Store(anonymousBytes)
+			c.trusted.Store(false)
+			c.budget.conns = append(c.budget.conns, c)
+		}
+	})
+}
+
+// beginCall takes a slot until end is called. When no call is open the node holds nothing of what was sent, and the
+// allowance starts anew: a load balancer probes over one connection for months.
+func (c *meteredConn) beginCall() (end func()) {
+	c.budget.charge(func() { c.calls++ })
+	return func() {
+		c.budget.mu.Lock()
+		defer c.budget.mu.Unlock()
+		if c.calls--; c.calls == 0 {
+			c.allowance.Store(anonymousBytes)
+			c.signal()
+		}
+	}
+}
+
+func (c *meteredConn) signal() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (c *meteredConn) Read(p []byte) (int, error) {
+	for c.anonymous() && !c.closed.Load() {
+		if left := c.allowance.Load(); left > 0 {
+			n, err := c.Conn.Read(p[:min(int64(len(p)), left)])
+			c.allowance.Add(-int64(n))
+			return n, err
+		}
+		select {
+		case <-c.wake:
+		case <-time.After(anonymousGrace):
+			c.budget.evicted.Inc()
+			return 0, errors.Join(errAnonymousBytes, c.Close())
+		}
+	}
+	return c.Conn.Read(p)
+}
+
+func (c *meteredConn) Close() error {
+	c.budget.mu.Lock()
+	c.closed.Store(true)
+	c.budget.remove(c)
+	if c.unwatch != nil {
+		c.unwatch()
+	}
+	c.budget.mu.Unlock()
+	c.signal()
+	return c.Conn.Close()
+}
+
+type connKey struct{}
+
+// withConn is http.Server.ConnContext. It lets meterHTTP find the connection of a request.
+func withConn(ctx context.Context, conn net.Conn) context.Context {
+	if secured, ok := conn.(*tls.Conn); ok {
+		return context.WithValue(ctx, connKey{}, secured.NetConn())
+	}
+	return ctx
+}
+
+// meterHTTP charges requests without a credential to the budget, whether or not a route matches.
+func (s *Server) meterHTTP(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if conn, _ := r.Context().Value(connKey{}).(*meteredConn); conn.anonymous() {
+			if _, valid, err := s.identifyRequest(r); err == nil && valid != nil {
+				conn.promote(valid)
+			} else {
+				end := conn.beginCall()
+				defer end()
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// sampledLog passes on one of net/http's error lines a second. Anybody can cause one, by a failed handshake.
+type sampledLog struct {
+	log     *slog.Logger
+	last    time.Time
+	skipped int
+}
+
+// Write is serialised by the log.Logger that calls it.
+func (l *sampledLog) Write(line []byte) (int, error) {
+	if time.Since(l.last) < time.Second {
+		l.skipped++
+		return len(line), nil
+	}
+	l.log.Warn("an HTTP connection failed", "err", strings.TrimSpace(string(line)), "skipped_before", l.skipped)
+	l.last, l.skipped = time.Now(), 0
+	return len(line), nil
+}
