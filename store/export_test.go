@@ -1,5 +1,15 @@
 package store
 
+import (
+	"context"
+	"time"
+)
+
+// CheckFilesForTest runs the check that follows a start, on all files, and waits for it.
+func (im *Images) CheckFilesForTest(ctx context.Context) {
+	im.checkFiles(ctx, time.Now().Add(time.Hour))
+}
+
 // QueueForTest is the images' queue without its writer.
 type QueueForTest struct {
 	q     queue

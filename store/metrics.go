@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -83,6 +84,9 @@ func (c *imageCollector) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	st, err := c.im.Stats(ctx)
+	if c.im.store.cfg.shared() && (errors.Is(err, inspection.ErrNotReady) || ctx.Err() != nil) {
+		return // poll logs the outage, during which the node's other metrics are needed most
+	}
 	if err != nil {
 		ch <- prometheus.NewInvalidMetric(c.images, err)
 		return

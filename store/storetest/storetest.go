@@ -39,6 +39,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 	for name, test := range map[string]func(*testing.T, Store){
 		"round trip":                    roundTrip,
 		"masks and heatmaps":            picturedEvidence,
+		"any text":                      anyText,
 		"all or none":                   allOrNone,
 		"refusals":                      refusals,
 		"repeats make no second row":    repeats,

@@ -375,7 +375,9 @@ type ImageInfo struct {
 	State  ImageState `protobuf:"varint,8,opt,name=state,proto3,enum=assay.v1.ImageState" json:"state,omitempty"`
 	// XXH128 (XXH3 with 128 bits) of the image's bytes, in hexadecimal, as xxhsum -H128 writes it. It tells whether the same
 	// key came with the same image and proves nothing against intent. Empty where no frame came.
-	Xxh128        string `protobuf:"bytes,9,opt,name=xxh128,proto3" json:"xxh128,omitempty"`
+	Xxh128 string `protobuf:"bytes,9,opt,name=xxh128,proto3" json:"xxh128,omitempty"`
+	// The node that holds the file, where nodes share a database. Otherwise empty.
+	Node          string `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -469,6 +471,13 @@ func (x *ImageInfo) GetState() ImageState {
 func (x *ImageInfo) GetXxh128() string {
 	if x != nil {
 		return x.Xxh128
+	}
+	return ""
+}
+
+func (x *ImageInfo) GetNode() string {
+	if x != nil {
+		return x.Node
 	}
 	return ""
 }
@@ -1564,7 +1573,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\aattempt\x18\v \x01(\rR\aattempt\x121\n" +
 	"\x06budget\x18\f \x01(\v2\x19.google.protobuf.DurationR\x06budgetB\n" +
 	"\n" +
-	"\b_encoder\"\x93\x02\n" +
+	"\b_encoder\"\xa7\x02\n" +
 	"\tImageInfo\x12-\n" +
 	"\x06format\x18\x01 \x01(\x0e2\x15.assay.v1.ImageFormatR\x06format\x12!\n" +
 	"\fpixel_format\x18\x02 \x01(\rR\vpixelFormat\x12\x14\n" +
@@ -1574,7 +1583,9 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x04size\x18\x06 \x01(\x03R\x04size\x12\x16\n" +
 	"\x06sha256\x18\a \x01(\tR\x06sha256\x12*\n" +
 	"\x05state\x18\b \x01(\x0e2\x14.assay.v1.ImageStateR\x05state\x12\x16\n" +
-	"\x06xxh128\x18\t \x01(\tR\x06xxh128\"\xa9\x01\n" +
+	"\x06xxh128\x18\t \x01(\tR\x06xxh128\x12\x12\n" +
+	"\x04node\x18\n" +
+	" \x01(\tR\x04node\"\xa9\x01\n" +
 	"\fAnnouncement\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +

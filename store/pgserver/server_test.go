@@ -1,0 +1,38 @@
+package pgserver
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func TestServerDiesWithItsParent(t *testing.T) {
+	const parentEnv = "ASSAY_TEST_POSTGRES_PARENT"
+	if os.Getenv(parentEnv) != "" {
+		s, err := Start(t.Context(), "fsync=off")
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Printf("started %q %q\n", s.Addr(), s.DataDir())
+		t.Fatal(syscall.Kill(os.Getpid(), syscall.SIGKILL))
+	}
+	parent := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	parent.Env = append(os.Environ(), parentEnv+"=1")
+	out, _ := parent.Output()
+	var addr, dir string
+	if _, err := fmt.Sscanf(string(out), "started %q %q", &addr, &dir); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); <-time.After(50 * time.Millisecond) {
+		if conn, err := net.Dial("tcp", addr); err == nil {
+			_ = conn.Close()
+		} else if _, err := os.Stat(dir); os.IsNotExist(err) {
+			return
+		}
+	}
+	t.Errorf("the server at %s or its data in %s is still there", addr, dir)
+}

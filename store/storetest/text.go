@@ -1,0 +1,29 @@
+package storetest
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// anyText: NUL and invalid UTF-8 come back as they were, and serials that differ only in them stay different parts.
+func anyText(t *testing.T, s Store) {
+	texts := []string{"a", "a\x00", "a\xfe", "a\xff", "a\ufffd", "a\ufdd000", "板?"}
+	var entries []inspection.Entry
+	for i, text := range texts {
+		e := Entry(uint64(i+1), inspection.Fail)
+		e.Frame.Serial, e.Judgement.Detail = text, text
+		entries = append(entries, e)
+	}
+	commit(t, s, entries...)
+	commit(t, s, entries...)
+	for _, text := range texts {
+		rs := all(t, s, inspection.Query{Serial: text})
+		if len(rs) != 1 || len(rs[0].Judgements) != 1 || rs[0].Judgements[0].Detail != text {
+			t.Errorf("%q: got %+v, want one result with one judgement that has this text", text, rs)
+		}
+		if p, err := s.LatestRun(t.Context(), "L1", "S1", text); err != nil || p.Serial != text || p.Frames() != 1 {
+			t.Errorf("%q: got %+v, %v; want a part of its own", text, p, err)
+		}
+	}
+}
