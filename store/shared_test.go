@@ -224,3 +224,18 @@ func TestSharedImagesBelongToTheirNode(t *testing.T) {
 	_, imagesA = start(db, "renamed", dir, store.ImagesConfig{})
 	holds(imagesA, 1, 1)
 }
+
+// The first frame finds its run by id. The second finds it by serial, and must not get the state before the first.
+func TestSharedPrefetchDoesNotHideAFail(t *testing.T) {
+	s := openShared(t, pgtest.Database(t), "a")
+	frame := func(seq uint64, run string, v inspection.Verdict) inspection.Entry {
+		e := storetest.Entry(seq, v)
+		e.Frame.Serial, e.Frame.RunID = "ONE", run
+		return e
+	}
+	record(t, s, frame(1, "r", inspection.Pass))
+	record(t, s, frame(2, "r", inspection.Fail), frame(3, "", inspection.Pass))
+	if p, err := s.Part(t.Context(), storetest.Key(2).ID()); err != nil || p.Verdict != inspection.Fail {
+		t.Errorf("got %v, %v; want FAIL", p.Verdict, err)
+	}
+}
