@@ -251,10 +251,11 @@ func (f *Folder) Next(ctx context.Context) (Shot, error) {
 		}
 		shot.Frame.Serial = serial
 	}
-	data, _, err := readPicture(f.path(item.file), f.maxBytes)
+	data, info, err := readPicture(f.path(item.file), f.maxBytes)
 	if err != nil {
 		return shot, f.bad(item, err)
 	}
+	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime()) // an old file must not pass for a new measurement
 	shot.Frame.Image, err = formats.Read(data, formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes})
 	if err != nil {
 		shot.Frame.Image = inspection.Image{}

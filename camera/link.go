@@ -51,7 +51,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	l := &link{addr: addr, conn: conn, flying: map[uint64]time.Time{}}
 	l.ctx, l.cancel = context.WithCancelCause(s.ctx)
 	welcomed := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
-	err = l.greet(&assayv1.Hello{
+	err = l.greet(s.began, &assayv1.Hello{
 		Line: s.cfg.Line, Station: s.cfg.Station, Camera: s.cfg.Camera, Session: s.key.Session,
 		Recipe: s.cfg.Recipe, Client: s.cfg.Client,
 	})
@@ -69,12 +69,12 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	return l, nil
 }
 
-func (l *link) greet(hello *assayv1.Hello) error {
+func (l *link) greet(began time.Time, hello *assayv1.Hello) error {
 	rpc, err := assayv1.NewInspectionServiceClient(l.conn).Inspect(l.ctx)
 	if err != nil {
 		return err
 	}
-	l.rpc = rpc
+	l.rpc, hello.Sent = rpc, sendTime(began, time.Now())
 	if err := l.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}, nil); err != nil && !errors.Is(err, io.EOF) {
 		return err // at EOF Recv knows better
 	}
@@ -89,6 +89,10 @@ func (l *link) greet(hello *assayv1.Hello) error {
 	}
 	l.welcome = resp.GetWelcome()
 	return nil
+}
+
+func sendTime(began, now time.Time) *assayv1.SendTime {
+	return proto.FromSendTime(inspection.SendTime{Monotonic: now.Sub(began), Wall: now})
 }
 
 // send writes one message; image is only borrowed.
@@ -170,7 +174,8 @@ func (s *Stream) pick() (k *kept, pause time.Duration) {
 // request makes the message of a frame that goes out now, stamped with what is left of its budget. It returns nil where
 // the node would not take the message; the frame is given up then.
 func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
-	header := proto.FromFrame(k.frame)
+	header, now := proto.FromFrame(k.frame), time.Now()
+	header.Age, header.Sent = durationpb.New(max(now.Sub(k.taken), time.Nanosecond)), sendTime(s.began, now)
 	header.Tried = k.had(l.welcome.GetNode())
 	budget, left := s.termsOf(k.frame.Recipe).budget, time.Until(k.deadline)
 	switch {

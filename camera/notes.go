@@ -89,7 +89,7 @@ func (ns *notes) drop(t *Ticket, d inspection.Drop) *note {
 // follows reports whether one drop can say what two say.
 func follows(next, last inspection.Drop) bool {
 	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxDrop && next.Reason == last.Reason && next.Detail == last.Detail &&
-		next.Simulated == last.Simulated && next.Serial == last.Serial && next.Recipe == last.Recipe
+		next.Simulated == last.Simulated && next.Serial == last.Serial && next.RunID == last.RunID && next.Recipe == last.Recipe
 }
 
 func (ns *notes) discard() *note {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -115,12 +116,16 @@ func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket),
 
 // take sends a shot, in its time or in the node's.
 func (s *Stream) take(ctx context.Context, shot Shot) (*Ticket, error) {
+	taken := time.Now().Add(-shot.Frame.Age) // before any wait: the image ages meanwhile
+	if !shot.Due.IsZero() && shot.Due.Before(taken) {
+		taken = shot.Due
+	}
 	if shot.Due.IsZero() {
 		if err := s.turn(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return s.send(ctx, shot.Frame, shot.Due)
+	return s.send(ctx, shot.Frame, taken, shot.Due)
 }
 
 // turn waits until a frame that is sent now would go out now: the stream is connected, has a credit, and no frame waits

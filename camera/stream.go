@@ -22,6 +22,7 @@ type Stream struct {
 	cfg    StreamConfig
 	log    *slog.Logger
 	key    inspection.FrameKey // of every frame, without Seq
+	began  time.Time           // origin of the monotonic clock that nodes are shown
 	ctx    context.Context     // ends with the connection's work
 	cancel context.CancelFunc
 	gone   chan struct{}  // closed when the connection's work has ended
@@ -69,6 +70,7 @@ type terms struct {
 type kept struct {
 	*Ticket
 	frame    inspection.Frame
+	taken    time.Time // when the image was, by the monotonic clock
 	size     int64
 	deadline time.Time   // zero: never
 	timer    *time.Timer // rings at the deadline; nil where there is none
@@ -93,7 +95,7 @@ func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
 		log = slog.New(slog.DiscardHandler)
 	}
 	s := &Stream{
-		cfg: cfg, log: log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
+		cfg: cfg, began: time.Now(), log: log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
 		key:     inspection.FrameKey{Line: cfg.Line, Station: cfg.Station, Camera: cfg.Camera, Session: cfg.Session},
 		changed: make(chan struct{}), gone: make(chan struct{}), notes: newNotes(), terms: map[string]terms{},
 	}
@@ -141,16 +143,17 @@ func (s *Stream) Connect(ctx context.Context) error {
 }
 
 // Send takes a frame into care and returns its ticket. Frame.Key and Frame.Attempt are the stream's to set; the recipe is
-// the stream's where the frame names none; Budget counts from now on. The stream takes its own reference to the image.
+// the stream's where the frame names none; Budget counts from now on, and Age is how old the image is now.
+// The stream takes its own reference to the image.
 //
 // Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's words break a rule, and it was
 // not taken. ErrClosed: the stream was closed. Else the error is ctx's.
 func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, error) {
-	return s.send(ctx, frame, time.Time{})
+	return s.send(ctx, frame, time.Now().Add(-frame.Age), time.Time{})
 }
 
-// send counts latency and deadline from since; zero means from when the frame was taken.
-func (s *Stream) send(ctx context.Context, frame inspection.Frame, since time.Time) (*Ticket, error) {
+// send counts latency and deadline from since; zero means from when the stream accepts the frame.
+func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since time.Time) (*Ticket, error) {
 	frame, err := s.named(frame)
 	if err != nil {
 		return nil, err
@@ -166,7 +169,7 @@ func (s *Stream) send(ctx context.Context, frame inspection.Frame, since time.Ti
 		case size > s.cfg.MaxBytes:
 			return s.never(frame, since, reasonTooLarge, fmt.Errorf("%w: %d bytes, the stream keeps at most %d: raise MaxBytes", inspection.ErrImageTooLarge, size, s.cfg.MaxBytes)), nil
 		case !full:
-			return s.keep(frame, size, since), nil
+			return s.keep(frame, size, taken, since), nil
 		case s.cfg.Policy == DropNewest:
 			return s.never(frame, since, reasonNewest, errFull), nil
 		case s.cfg.Policy == DropOldest:
@@ -225,8 +228,8 @@ func (s *Stream) ticket(frame *inspection.Frame, since time.Time) *Ticket {
 }
 
 // keep takes a frame into care and starts its clock.
-func (s *Stream) keep(frame inspection.Frame, size int64, since time.Time) *Ticket {
-	k := &kept{Ticket: s.ticket(&frame, since), frame: frame, size: size}
+func (s *Stream) keep(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
+	k := &kept{Ticket: s.ticket(&frame, since), frame: frame, taken: taken, size: size}
 	k.frame.Image.Data.Ref()
 	budget := frame.Budget
 	if budget == 0 {

@@ -50,7 +50,8 @@ type WatchConfig struct {
 // write to one and rename it. What is not called a picture is left alone too, and named once in the log. A Watch never ends by itself.
 //
 // A file is taken when it is whole: its size and time of change are those of the look before, and its bytes end as its
-// format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is Frame.CapturedAt.
+// format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is Frame.CapturedAt,
+// and Frame.Age counts from the look that first saw it so.
 //
 // A name that is written anew at every look, such as latest.jpg, is never at rest: of it the Watch takes what is there at a
 // look, each content once, and leaves the file in its place until the writer stops. The log says so once.

@@ -70,7 +70,7 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	if shot.Frame.CapturedAt.IsZero() {
 		shot.Frame.CapturedAt = info.ModTime()
 	}
-	shot.Frame.Image = image
+	shot.Frame.Image, shot.Frame.Age = image, time.Since(f.since)
 	shot.mark = w.out(name, f, data)
 	return shot, true, nil
 }

@@ -55,6 +55,9 @@ func (d *Desk) refuse(f *flight) (inspection.Judgement, bool) {
 		d.m.poison.Inc()
 		return d.rule(f.job, inspection.ReasonPoison, fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt)), true
 	}
+	if f.job.OrderDoubt != "" {
+		return d.rule(f.job, inspection.ReasonChangeover, f.job.OrderDoubt), true
+	}
 	if f.job.Recipe == nil {
 		return d.rule(f.job, inspection.ReasonUnknownRecipe, fmt.Sprintf("this node has no recipe %q", frame.Recipe)), true
 	}

@@ -118,7 +118,9 @@ type Frame struct {
 	WorkOrder  string
 	Product    string
 	Recipe     string        // the recipe's name
-	CapturedAt time.Time     // the camera's wall clock: a label, never used to measure
+	CapturedAt time.Time     // the camera's wall clock: it can only raise doubt about Age
+	Age        time.Duration // since the image was taken, by the sender's monotonic clock; 0: not known
+	Capture    Capture       // set by the node that receives the frame
 	Encoder    *int64        // encoder position at capture, if the line has one
 	Budget     time.Duration // time from receipt until the verdict must be out; 0 means the recipe's
 	Simulated  bool          // eval, replay, benchmark: recorded apart

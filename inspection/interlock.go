@@ -13,6 +13,7 @@ type Refusal string
 const (
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // nobody measured the part at this station
 	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
+	RefusalSerial       Refusal = "SERIAL"        // many parts have this serial
 	RefusalOld          Refusal = "OLD"           // it was not measured again since
 	RefusalRecipe       Refusal = "RECIPE"        // it was judged by another recipe
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
@@ -44,12 +45,16 @@ func MayPass(latest *Part, terms PassageTerms) Passage {
 	case latest.Restored:
 		return no(RefusalRestored, "the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
 			"measure it again in a new run, or ask an admin for 'assay release'")
+	case latest.SerialInDoubt:
+		return no(RefusalSerial, "%s", SerialDoubt(latest.Serial))
 	case latest.Replaced:
 		return no(RefusalOld, "run %d of the part was replaced by a later one", latest.Run)
 	case !terms.Since.IsZero() && !latest.First.After(terms.Since):
 		return no(RefusalOld, "the part was last inspected at %s, not after %s", latest.First.Format(time.RFC3339), terms.Since.Format(time.RFC3339))
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(terms.Since):
 		return no(RefusalOld, "the part was last inspected at %s, by a clock that was set by %v since: measure it again", latest.First.Format(time.RFC3339), latest.ClockSet.Round(time.Second))
+	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(terms.Since):
+		return no(RefusalOld, "an image of the part came up to %v late, and may be from before %s: measure it again", latest.Order.delay().Round(time.Millisecond), terms.Since.Format(time.RFC3339))
 	case terms.Recipe != "" && latest.Recipe != terms.Recipe:
 		return no(RefusalRecipe, "the part was judged by recipe %q, not by %q", latest.Recipe, terms.Recipe)
 	case terms.Recipe != "" && latest.OtherRecipe != "":

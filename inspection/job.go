@@ -23,13 +23,14 @@ func (c Class) String() string { return enumName(classNames[:], uint8(c), "Class
 // Job is a frame with everything that its judging needs, resolved once at the door: Recipe is the revision that rules and
 // Model the version that it named then, so that a switch in mid-flight changes nothing for this frame.
 type Job struct {
-	Frame    Frame
-	Recipe   *Recipe
-	Model    ModelRef
-	Class    Class
-	Received time.Time // monotonic: when the last byte was here
-	Deadline time.Time // monotonic: when the verdict must be out; zero means never
-	Repeated bool      // the image is the camera's last one from before this node was started
+	Frame      Frame
+	Recipe     *Recipe
+	Model      ModelRef
+	Class      Class
+	Received   time.Time // monotonic: when the last byte was here
+	Deadline   time.Time // monotonic: when the verdict must be out; zero means never
+	OrderDoubt string    // why nobody knows which job order's recipe applies; then the frame is not judged
+	Repeated   bool      // the image is the camera's last one from before this node was started
 }
 
 // Inspector judges a frame. The engine, the router and a peer are Inspectors, each may hold the next. Inspect returns

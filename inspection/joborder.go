@@ -16,7 +16,39 @@ type JobOrder struct {
 
 	Count    int // changes of the station's job order, this one included; 0: there never was one
 	At       time.Time
-	By, Peer string // who asked for it, and from which address
+	Since    Instant // from when it is in force
+	By, Peer string  // who asked for it, and from which address
+}
+
+// OrderAt returns the job order that was in force when an image was taken. orders are a station's, the latest first.
+// doubt is not empty where the image may have been taken under another recipe, and says so for a person.
+func OrderAt(orders []JobOrder, at CaptureTime) (order JobOrder, doubt string) {
+	if len(orders) == 0 {
+		return order, ""
+	}
+	next, found := "", false
+	for _, o := range orders {
+		if o.Since > at.Latest {
+			next = cmp.Or(o.Recipe, next)
+			continue
+		}
+		if !found {
+			order, found = o, true
+			order.Recipe = cmp.Or(o.Recipe, next)
+		}
+		if o.Recipe != "" && o.Recipe != order.Recipe {
+			return order, fmt.Sprintf("the image may have been taken before the changeover from recipe %q to %q: "+
+				"measure the part again, or name the recipe in the frame", o.Recipe, order.Recipe)
+		}
+		if o.Since <= at.Earliest {
+			return order, ""
+		}
+	}
+	order.Recipe = cmp.Or(order.Recipe, next) // before the first order there was no other recipe
+	if !found && orders[len(orders)-1].Count > 1 {
+		doubt = "the image is older than the job orders that the node remembers: measure the part again, or name the recipe in the frame"
+	}
+	return order, doubt
 }
 
 // Fill writes what the order knows and the frame does not.

@@ -83,6 +83,7 @@ const (
 	ReasonModelOutput   Reason = "MODEL_OUTPUT"    // missing, misshapen or non-finite output
 	ReasonUnknownClass  Reason = "UNKNOWN_CLASS"   // the model named a class for which the recipe has no rule
 	ReasonUnknownRecipe Reason = "UNKNOWN_RECIPE"  // the frame names a recipe that this node does not have
+	ReasonChangeover    Reason = "CHANGEOVER"      // the image may have been taken under a job order with another recipe
 	ReasonModelNotReady Reason = "MODEL_NOT_READY" // the recipe's model is not loaded
 	ReasonDeadline      Reason = "DEADLINE"        // no judgement in time
 	ReasonOverloaded    Reason = "OVERLOADED"      // a queue was full

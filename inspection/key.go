@@ -19,6 +19,15 @@ type FrameKey struct {
 	Seq     uint64 `json:"seq"`
 }
 
+// CameraName names a camera across its sessions.
+type CameraName struct{ Line, Station, Camera string }
+
+// String writes line/station/camera.
+func (c CameraName) String() string { return c.Line + "/" + c.Station + "/" + c.Camera }
+
+// CameraName returns the camera that took the frame.
+func (k FrameKey) CameraName() CameraName { return CameraName{k.Line, k.Station, k.Camera} }
+
 // ResultID is a frame's result id: 32 hexadecimal digits, the same on every node.
 type ResultID string
 

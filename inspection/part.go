@@ -45,13 +45,16 @@ type Part struct {
 	Verdict  Verdict     // the most careful of its frames; a missing view counts as UNDETERMINED
 	Complete bool        // every view that was asked for is there
 	Closed   bool        // it is not complete, and no more is waited for
-	Replaced bool        // the part was measured again: a later run counts
 	Restored bool        // the run began before a restore and was not released; set for the interlock only
+	Replaced bool        // another run decides: a later one, or a worse one that may be later
 	Asked    []string    // the views that the frames' recipes ask for
 	Views    []ViewTally // those that are there, in the order of their coming
 
 	First, Last time.Time // when the first and the last of its frames were received
 	Until       time.Time // frames that name no run join it until then
+
+	Order         RunOrder
+	SerialInDoubt bool // too many runs had this serial within RepeatWindow
 
 	// ClockSet is by how much the clock of Node was set since the run began, as far as somebody has looked: its times may be wrong by as much.
 	ClockSet time.Duration
@@ -80,11 +83,6 @@ func (v ViewTally) Verdict() Verdict {
 	}
 	return MostCareful(all...)
 }
-
-// Takes reports whether a frame that names no run, received at a time, belongs to this run, the last one of its serial at its
-// station. While the run is young it does: a double trigger must not wash a FAIL away. Later it begins a new run, so that a
-// repaired part can pass.
-func (p *Part) Takes(at time.Time) bool { return at.Before(p.Until) }
 
 // Add counts one more frame.
 func (p *Part) Add(spec PartSpec, view string, v Verdict) {
@@ -173,18 +171,10 @@ func (p *Part) Frames() (n int) {
 }
 
 // Tell reports whether others are to be told of a part that was before and is now p: when it is complete or closed, and again
-// when its verdict, its views or its serial changed.
+// when its verdict, its views or its serial changed, or it decides again.
 func (p *Part) Tell(before Part) bool {
 	return (p.Complete || p.Closed) && len(p.Views) > 0 && (before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
-		p.Serial != before.Serial)
-}
-
-// Precedes reports whether a run whose first frame has the key k was measured before one whose first frame has the key other,
-// although its frame came later: one camera counts its frames, also those that it had to send again.
-func (k FrameKey) Precedes(other FrameKey) bool {
-	seq := k.Seq
-	k.Seq = other.Seq
-	return k == other && seq < other.Seq
+		p.Serial != before.Serial || before.Replaced && !p.Replaced)
 }
 
 // ClockMargin is how far apart the clocks of two nodes may be. Runs that began closer together are not told apart by time.
@@ -213,6 +203,8 @@ func JoinRuns(runs []Part) (joined Part) {
 // Merge counts the frames of another part, which turned out to be of the same run, in this one.
 func (p *Part) Merge(r Part) {
 	p.Restored = p.Restored || r.Restored
+	p.Order.merge(r.Order)
+	p.SerialInDoubt = p.SerialInDoubt || r.SerialInDoubt
 	p.Last, p.ClockSet = later(p.Last, r.Last), max(p.ClockSet, r.ClockSet)
 	for _, other := range [...]string{r.Recipe, r.OtherRecipe} {
 		if p.OtherRecipe == "" && other != p.Recipe {
@@ -247,7 +239,7 @@ func (p Part) SameRun(other Part) bool {
 		p, other = other, p
 	}
 	if other.RunID == "" {
-		return p.Takes(other.First)
+		return other.First.Before(p.Until)
 	}
 	return p.RunID == other.RunID
 }

@@ -153,16 +153,6 @@ func TestWhyAPartMayNotPass(t *testing.T) {
 	}
 }
 
-func TestFramesSentAgainKeepTheirOrder(t *testing.T) {
-	k := FrameKey{Line: "l", Station: "s", Camera: "c", Session: "x", Seq: 5}
-	later, other := k, k
-	later.Seq = 6
-	other.Camera, other.Seq = "d", 6
-	if !k.Precedes(later) || later.Precedes(k) || k.Precedes(k) || k.Precedes(other) {
-		t.Error("a frame precedes those of its own camera's session with a greater seq, and no others")
-	}
-}
-
 // Frames of one run are one part, whichever nodes they came to.
 func TestRunsOfSeveralNodesAreOnePart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

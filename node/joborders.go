@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -21,9 +20,12 @@ type jobOrders struct {
 	writing sync.Mutex // held from the reading of a count until the order with the next one is on disk
 
 	mu      sync.RWMutex
-	now     map[station]inspection.JobOrder
-	changed chan struct{} // closed, and replaced, at each change
+	history map[station][]inspection.JobOrder // the latest first
+	changed chan struct{}                     // closed, and replaced, at each change
 }
+
+// orderHistory is how many job orders of a station are remembered for images that come late.
+const orderHistory = 1000
 
 type station struct{ line, name string }
 
@@ -31,8 +33,8 @@ var _ server.JobOrders = (*jobOrders)(nil)
 
 // newJobOrders reads what the stations worked on last.
 func newJobOrders(ctx context.Context, st *store.Store) (*jobOrders, error) {
-	j := &jobOrders{store: st, now: map[station]inspection.JobOrder{}, changed: make(chan struct{})}
-	orders, err := st.JobOrders(ctx)
+	j := &jobOrders{store: st, history: map[station][]inspection.JobOrder{}, changed: make(chan struct{})}
+	orders, err := st.JobOrders(ctx, orderHistory)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +46,17 @@ func newJobOrders(ctx context.Context, st *store.Store) (*jobOrders, error) {
 func (j *jobOrders) Order(line, name string) inspection.JobOrder {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	return j.now[station{line, name}]
+	if orders := j.history[station{line, name}]; len(orders) > 0 {
+		return orders[0]
+	}
+	return inspection.JobOrder{}
+}
+
+// OrderAt implements server.JobOrders.
+func (j *jobOrders) OrderAt(line, name string, c inspection.Capture) (inspection.JobOrder, string) {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return inspection.OrderAt(j.history[station{line, name}], j.store.CaptureTime(c))
 }
 
 // Changed implements server.JobOrders.
@@ -59,8 +71,9 @@ func (j *jobOrders) take(orders []inspection.JobOrder) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, o := range orders {
-		if at := (station{o.Line, o.Station}); o.Supersedes(j.now[at]) {
-			j.now[at] = o
+		at := station{o.Line, o.Station}
+		if known := j.history[at]; len(known) == 0 || o.Supersedes(known[0]) {
+			j.history[at] = slices.Insert(known[:min(len(known), orderHistory-1)], 0, o)
 		}
 	}
 	close(j.changed)
@@ -82,6 +95,7 @@ func (j *jobOrders) set(ctx context.Context, o *inspection.JobOrder) error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	o.Count, o.At = j.Order(o.Line, o.Station).Count+1, time.Now().UTC().Truncate(time.Microsecond) // as it is kept
+	o.Since = j.store.Now()
 	if err := j.store.RecordJobOrders(ctx, *o); err != nil {
 		return err
 	}
@@ -102,6 +116,7 @@ func (j *jobOrders) ShareOrders(ctx context.Context, theirs []inspection.JobOrde
 			return nil, fmt.Errorf("job order of another node: %w", err)
 		}
 		if o.Supersedes(j.Order(o.Line, o.Station)) {
+			o.Since = j.store.Now()
 			news = append(news, o)
 		}
 	}
@@ -114,10 +129,13 @@ func (j *jobOrders) ShareOrders(ctx context.Context, theirs []inspection.JobOrde
 	return j.all(), nil
 }
 
-func (j *jobOrders) all() []inspection.JobOrder {
+func (j *jobOrders) all() (all []inspection.JobOrder) {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	return slices.Collect(maps.Values(j.now))
+	for _, orders := range j.history {
+		all = append(all, orders[0])
+	}
+	return all
 }
 
 // share exchanges job orders with all other nodes, and names those that did not answer.

@@ -54,6 +54,7 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 	if n.members != nil {
 		s.Warnings = append(s.Warnings, n.members.Rejected()...)
 	}
+	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Frames, s.DeadlineMisses = n.frames()
 	s.Ready = len(s.Reasons) == 0
 	return s

@@ -112,7 +112,7 @@ func TestRoundTrips(t *testing.T) {
 	var key inspection.FrameKey
 	t.Run("Frame", func(t *testing.T) {
 		roundTrip(t, func(f *inspection.Frame) {
-			key = f.Key
+			key, f.Capture = f.Key, inspection.Capture{}
 			f.Attempt, f.Budget = max(f.Attempt, 1), max(f.Budget, 0)
 		}, func(f inspection.Frame) inspection.Frame { return proto.ToFrame(key, wire(proto.FromFrame(f)), nil) })
 	})
@@ -122,6 +122,7 @@ func TestRoundTrips(t *testing.T) {
 			Class inspection.Class
 		}
 		roundTrip(t, func(j *job) {
+			j.Frame.Capture = inspection.Capture{}
 			j.Frame.Attempt, j.Frame.Budget, j.Class = max(j.Frame.Attempt, 1), max(j.Frame.Budget, 0), j.Class%3
 		}, func(j job) job {
 			back := proto.ToJob(wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)), nil, time.Time{})
@@ -152,6 +153,7 @@ func TestRoundTrips(t *testing.T) {
 	t.Run("Result", func(t *testing.T) {
 		roundTrip(t, func(r *inspection.Result) {
 			i := &r.Image
+			r.Frame.Age, r.Frame.Capture = 0, inspection.Capture{}
 			i.Ref, r.Frame.Tried = "", nil
 			r.Frame.Image = inspection.Image{Format: i.Format, PixelFormat: i.PixelFormat, Width: i.Width, Height: i.Height, Stride: i.Stride}
 		}, func(r inspection.Result) inspection.Result { return proto.ToResult(wire(proto.FromResult(r))) })

@@ -37,6 +37,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Product:     f.Product,
 		Recipe:      f.Recipe,
 		CapturedAt:  FromTime(f.CapturedAt),
+		Age:         FromDuration(f.Age),
 		Encoder:     f.Encoder,
 		Budget:      FromDuration(f.Budget),
 		Simulated:   f.Simulated,
@@ -66,6 +67,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		Product:    h.GetProduct(),
 		Recipe:     h.GetRecipe(),
 		CapturedAt: ToTime(h.GetCapturedAt()),
+		Age:        ToDuration(h.GetAge()),
 		Budget:     toBudget(h.GetBudget()),
 		Simulated:  h.GetSimulated(),
 		Tried:      h.GetTried(),
@@ -83,6 +85,19 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		f.Encoder = &encoder
 	}
 	return f
+}
+
+// FromSendTime returns the message for a client's clocks.
+func FromSendTime(t inspection.SendTime) *assayv1.SendTime {
+	return &assayv1.SendTime{Monotonic: FromDuration(t.Monotonic), Wall: FromTime(t.Wall)}
+}
+
+// ToSendTime returns a client's clocks, or nil where it did not state both.
+func ToSendTime(m *assayv1.SendTime) *inspection.SendTime {
+	if m.GetMonotonic() == nil || ToTime(m.GetWall()).IsZero() {
+		return nil
+	}
+	return &inspection.SendTime{Monotonic: ToDuration(m.GetMonotonic()), Wall: ToTime(m.GetWall())}
 }
 
 // FromAnswer returns the message for an answer. The key's line to session are the stream's.

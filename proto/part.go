@@ -16,7 +16,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		Lot: p.Lot, WorkOrder: p.WorkOrder, Product: p.Product, Recipe: p.Recipe, RecipeRevision: fromInt(p.RecipeRevision), OtherRecipe: p.OtherRecipe,
 		Verdict: FromVerdict(p.Verdict), Complete: p.Complete, Closed: p.Closed, Replaced: p.Replaced, Missing: p.Missing(),
 		Views: each(p.Views, fromView), First: FromTime(p.First), Last: FromTime(p.Last), Revision: p.Revision, Until: FromTime(p.Until),
-		Node: p.Node, Number: p.Number,
+		Node: p.Node, Number: p.Number, SerialInDoubt: p.SerialInDoubt,
 	}
 }
 
@@ -27,7 +27,7 @@ func ToPart(m *assayv1.Part) inspection.Part {
 		Lot: m.GetLot(), WorkOrder: m.GetWorkOrder(), Product: m.GetProduct(), Recipe: m.GetRecipe(), RecipeRevision: int(m.GetRecipeRevision()),
 		OtherRecipe: m.GetOtherRecipe(), Verdict: ToVerdict(m.GetVerdict()), Complete: m.GetComplete(), Closed: m.GetClosed(), Replaced: m.GetReplaced(),
 		Asked: m.GetMissing(), Views: each(m.GetViews(), toView), First: ToTime(m.GetFirst()), Last: ToTime(m.GetLast()), Until: ToTime(m.GetUntil()),
-		Revision: m.GetRevision(), Node: m.GetNode(), Number: m.GetNumber(),
+		Revision: m.GetRevision(), Node: m.GetNode(), Number: m.GetNumber(), SerialInDoubt: m.GetSerialInDoubt(),
 	}
 }
 

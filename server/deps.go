@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/server/cameras"
 )
 
 // Desk takes frames into custody. The ctx of each call is the stream's: its end stops the waiting, never an accepted job.
@@ -213,8 +214,10 @@ type Parts interface {
 
 // JobOrders knows what each station works on.
 type JobOrders interface {
-	// Order returns the job order that holds for a station now; the zero one where there is none. Each frame asks.
+	// Order returns the job order that holds for a station now; the zero one where there is none.
 	Order(line, station string) inspection.JobOrder
+	// OrderAt returns the one that held when an image was taken, see inspection.OrderAt. Each frame asks.
+	OrderAt(line, station string, c inspection.Capture) (order inspection.JobOrder, doubt string)
 	// Changed returns a channel that is closed at the next change of any. Take it before Order.
 	Changed() <-chan struct{}
 	// SetOrder gives a station another job order, which holds when it returns. It returns the order with its count and time, and the nodes of
@@ -370,6 +373,7 @@ type Certificates interface {
 // Deps are the rooms behind the door. All are required but Certificates, Page, Log, Registerer and Gatherer: without them other
 // machines cannot call, and there is no page for people, no log, and no metrics.
 type Deps struct {
+	Cameras      *cameras.Registry // nil: one that nobody else looks at
 	Desk         Desk
 	Catalog      Catalog
 	Versions     Versions
@@ -395,6 +399,9 @@ type Deps struct {
 }
 
 func (d *Deps) complete() error {
+	if d.Cameras == nil {
+		d.Cameras = cameras.NewRegistry(nil, time.Now)
+	}
 	for _, dep := range [...]struct {
 		name    string
 		missing bool

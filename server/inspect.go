@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"time"
 
@@ -53,14 +54,14 @@ func (g *inspectionService) Inspect(rpc grpc.BidiStreamingServer[assayv1.Inspect
 
 // receive reads until the camera is done (nil), the stream breaks, or the camera breaks the protocol (a status).
 func (st *stream) receive() error {
-	if err := st.hello(); err != nil {
+	if err := st.hello(); err != nil || st.camera == nil { // nil: it hung up without a word
 		return err
 	}
 	st.srv.streams.Add(1)
 	defer st.srv.streams.Add(-1)
 	st.srv.metrics.streams.Inc()
 	defer st.srv.metrics.streams.Dec()
-	defer st.srv.connected.remove(st)
+	defer st.camera.Close()
 	for {
 		var up proto.Upstream
 		if err := st.rpc.RecvMsg(&up); err != nil {
@@ -123,10 +124,12 @@ func (st *stream) hello() error {
 	}
 	st.greeted.Store(true)
 	st.srv.log.Info("camera stream opened", "line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "client", h.Client)
-	if other := st.srv.connected.add(st); other != nil {
+	host, _, _ := net.SplitHostPort(peerOf(st.ctx)) // a Unix socket has none
+	st.camera = st.srv.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
+	if session, host := st.camera.Namesake(); session != "" {
 		st.srv.log.Warn("two clients are connected under one camera's name: give each camera its own, and stop a client that was left behind",
 			"line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "peer", peerOf(st.ctx),
-			"other_session", other.key.Session, "other_peer", peerOf(other.ctx))
+			"other_session", session, "other_peer", host)
 	}
 	told := told{changed: st.srv.deps.Cluster.Changed(), peers: st.srv.peers()}
 	if st.recipe == "" {
@@ -161,16 +164,41 @@ func termsOf(r RecipeStatus) *assayv1.RecipeTerms {
 	}
 }
 
-// inspect makes a job of a frame and returns the desk's answer, or one that says what is wrong. False: nobody waits for it.
-func (st *stream) inspect(f inspection.Frame, received time.Time) (inspection.Answer, bool) {
+// resolve makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,
+// so that a camera's frames are seen in their order. An error refuses the frame.
+func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) (job inspection.Job, err error) {
+	job = inspection.Job{Frame: proto.ToFrame(st.key, h, image), Received: received}
+	f := &job.Frame
+	f.CleanNames()
+	f.Capture = st.camera.Capture(f, proto.ToSendTime(h.GetSent()), received)
+	order, doubt := st.srv.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture)
+	if f.Recipe = cmp.Or(f.Recipe, st.recipe); f.Recipe == "" {
+		job.OrderDoubt = doubt
+	}
+	order.Fill(f)
 	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
-		return st.srv.refusal(f.Key, nil, err), true
+		return job, err
 	}
-	recipe, model, err := st.srv.deps.Catalog.Resolve(f.Recipe)
-	if err != nil && recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
-		return st.srv.refusal(f.Key, nil, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)), true
+	job.Recipe, job.Model, err = st.srv.deps.Catalog.Resolve(f.Recipe)
+	if err != nil && job.Recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
+		return job, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)
 	}
-	job := inspection.Job{Frame: f, Recipe: recipe, Model: model, Received: received}
+	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
+		f.View = views[0]
+	}
+	if !f.Simulated {
+		f.Capture.Conflict = st.camera.Claim(f.View)
+	}
+	return job, nil
+}
+
+// inspect returns the desk's answer to a job, or one that says what is wrong. False: nobody waits for it.
+func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer, bool) {
+	f, recipe := &job.Frame, job.Recipe
+	if refused != nil {
+		return st.srv.refusal(f.Key, nil, refused), true
+	}
+	f.Image = st.srv.sized(f.Image)
 	if f.Simulated {
 		job.Class = inspection.ClassBulk
 	}
@@ -179,7 +207,7 @@ func (st *stream) inspect(f inspection.Frame, received time.Time) (inspection.An
 		budget = recipe.Budget
 	}
 	if budget > 0 {
-		job.Deadline = received.Add(budget)
+		job.Deadline = job.Received.Add(budget)
 	}
 	answer, err := st.srv.deps.Desk.Inspect(st.ctx, job)
 	switch {

@@ -57,7 +57,7 @@ func TestInspectWarnsOfTwoClientsUnderOneName(t *testing.T) {
 	if len(lines) != 1 {
 		t.Fatalf("got warnings %q, want one", lines)
 	}
-	for _, want := range []string{"level=WARN", "camera=cam", "session=01J0000000000000000000000C", "other_session=01J0000000000000000000000A", " peer=127.0.0.1:", "other_peer=127.0.0.1:"} {
+	for _, want := range []string{"level=WARN", "camera=cam", "session=01J0000000000000000000000C", "other_session=01J0000000000000000000000A", " peer=127.0.0.1:", "other_peer=127.0.0.1"} {
 		if !strings.Contains(lines[0], want) {
 			t.Errorf("the warning %q does not say %s", lines[0], want)
 		}

@@ -163,3 +163,7 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	other.frame(1, []byte("x"))
 	other.answer()
 }
+
+func (o *orders) OrderAt(line, station string, _ inspection.Capture) (inspection.JobOrder, string) {
+	return o.Order(line, station), ""
+}

@@ -46,7 +46,6 @@ type Server struct {
 
 	anonymous anonymousBudget
 	readiness readiness
-	connected connected
 	viewer    *viewer
 
 	streams  atomic.Int64 // camera streams that said Hello

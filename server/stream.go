@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/server/cameras"
 )
 
 // maxNotes bounds the Announced and Dropped messages of one stream that are being recorded.
@@ -33,6 +34,7 @@ type stream struct {
 
 	key     inspection.FrameKey // of its frames, without Seq; set by Hello
 	recipe  string              // of frames that name none
+	camera  *cameras.Conn       // set by Hello; the receiver's
 	greeted atomic.Bool         // Hello was accepted
 
 	out      chan outgoing // to the sender
@@ -189,21 +191,15 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 		image.Release()
 		return status.Errorf(codes.FailedPrecondition, "frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
 	}
-	size, held, order := image.Len(), s.hold(image), st.order()
+	size, held := image.Len(), s.hold(image)
+	job, refused := st.resolve(h, held, received)
 	taken := st.start(func() {
 		defer held.Release()
 		s.metrics.frames.Inc() // before the answer, so that who has it finds the frame counted
 		s.metrics.bytes.Add(float64(size))
 		s.inFlight.Add(1)
 		defer s.inFlight.Add(-1)
-		f := proto.ToFrame(st.key, h, held)
-		f.CleanNames()
-		f.Image = s.sized(f.Image)
-		if f.Recipe == "" {
-			f.Recipe = st.recipe
-		}
-		order.Fill(&f)
-		if answer, ok := st.inspect(f, received); ok {
+		if answer, ok := st.inspect(job, refused); ok {
 			s.metrics.answered(answer)
 			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG() // a gate waits for the answer, and a person looks later
 			st.put(outgoing{answer: true, msg: &assayv1.InspectResponse{

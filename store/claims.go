@@ -46,14 +46,14 @@ func (t *tx) keep(r *row, node string) error {
 	was := r.Node
 	r.Node = node
 	t.count(r.account(), r.Effective.Verdict, r.imageState, +1, r.Image.Size)
-	if r.part == 0 || (was == "") == (node == "") {
+	if r.part == 0 || r.duplicate || (was == "") == (node == "") {
 		return nil
 	}
 	revision, err := t.next()
 	if err != nil {
 		return err
 	}
-	return t.changePart(r.part, revision, func(p *inspection.Part) { // it counts in the part that its keeper has
+	return t.changePart(r.part, revision, func(p *partRow) { // it counts in the part that its keeper has
 		if node == "" {
 			p.Add(inspection.PartSpec{}, r.Frame.View, r.Effective.Verdict)
 		} else {

@@ -134,7 +134,7 @@ func (t *tx) say(r *row, revision uint64, words []inspection.Disposition, now ti
 		return nil
 	}
 	// A confirmed FAIL is a new state of the part too: a decision made before it must be stale.
-	return t.changePart(r.part, r.Revision, func(*inspection.Part) {})
+	return t.changePart(r.part, r.Revision, func(*partRow) {})
 }
 
 // dispose adds one word to a whole result, which is to be folded again.

@@ -10,6 +10,7 @@ import (
 type item struct {
 	*inspection.Entry
 	id        inspection.ResultID
+	inferred  bool          // see member
 	judgement *judgementRow // of a frame or alone
 }
 

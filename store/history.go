@@ -37,15 +37,15 @@ func (c changeCursor) String() string {
 	return strings.TrimSuffix(strconv.FormatUint(c.revision, 10)+"."+c.history, ".")
 }
 
-// timeline is the histories from some revision on, in their order, and the last revision.
-type timeline struct {
+// lineage is the histories from some revision on, in their order, and the last revision.
+type lineage struct {
 	histories []history
 	last      uint64
 }
 
-func readTimeline(ctx context.Context, q querier, from uint64) (l timeline, err error) {
+func readLineage(ctx context.Context, q querier, from uint64) (l lineage, err error) {
 	if l.last, err = readRevision(ctx, q); err != nil {
-		return timeline{}, err
+		return lineage{}, err
 	}
 	l.histories, err = readAll(ctx, q, func(rows *sql.Rows) (h history, err error) {
 		err = rows.Scan(&h.id, &h.first)
@@ -56,7 +56,7 @@ func readTimeline(ctx context.Context, q querier, from uint64) (l timeline, err 
 	return l, err
 }
 
-func (l timeline) cursor(revision uint64) changeCursor {
+func (l lineage) cursor(revision uint64) changeCursor {
 	for _, h := range slices.Backward(l.histories) {
 		if h.first <= revision {
 			return changeCursor{revision, h.id}
@@ -65,15 +65,15 @@ func (l timeline) cursor(revision uint64) changeCursor {
 	return changeCursor{revision: revision}
 }
 
-// timelineAfter returns the timeline that continues a cursor, or ErrInvalid with the remedy where this database does not.
+// lineageAfter returns the lineage that continues a cursor, or ErrInvalid with the remedy where this database does not.
 // Readers call it in each snapshot, so a history that begins while they wait is noticed too.
-func timelineAfter(ctx context.Context, q querier, c changeCursor) (timeline, error) {
-	l, err := readTimeline(ctx, q, c.revision)
+func lineageAfter(ctx context.Context, q querier, c changeCursor) (lineage, error) {
+	l, err := readLineage(ctx, q, c.revision)
 	if err != nil || c.revision <= l.last && l.cursor(c.revision) == c {
 		return l, err
 	}
-	if l, err = readTimeline(ctx, q, 0); err != nil {
-		return timeline{}, err
+	if l, err = readLineage(ctx, q, 0); err != nil {
+		return lineage{}, err
 	}
 	var fork changeCursor // the last change that is known to be in both
 	for i, h := range l.histories {
@@ -81,14 +81,14 @@ func timelineAfter(ctx context.Context, q querier, c changeCursor) (timeline, er
 			fork = l.cursor(min(c.revision, l.histories[i+1].first-1))
 		}
 	}
-	return timeline{}, fmt.Errorf("%w: cursor %.40q is of another history: the store was restored from a backup or replaced, "+
+	return lineage{}, fmt.Errorf("%w: cursor %.40q is of another history: the store was restored from a backup or replaced, "+
 		"and may have lost changes that you have: keep those, and continue with cursor %q", inspection.ErrInvalid, c, fork)
 }
 
 // cursorOf returns the cursor of a revision of this database; for one that is still to come, that of the last.
 func (s *Store) cursorOf(ctx context.Context, revision uint64) (c changeCursor, err error) {
 	err = s.snapshot(ctx, s.asks, func(q querier) error {
-		l, err := readTimeline(ctx, q, revision)
+		l, err := readLineage(ctx, q, revision)
 		if err == nil {
 			c = l.cursor(min(revision, l.last))
 		}

@@ -11,12 +11,13 @@ import (
 func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrder) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		for _, o := range orders {
-			if _, err := t.exec(insertInto("job_orders", "line, station, count, at, by, peer, lot, work_order, product, recipe, expected")+" ON CONFLICT DO NOTHING",
-				o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected); err != nil {
+			if _, err := t.exec(insertInto("job_orders", "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since")+" ON CONFLICT DO NOTHING",
+				o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected, int64(o.Since)); err != nil {
 				return err
 			}
 		}
-		return nil
+		_, err := t.next() // the timeline is saved with a revision
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("store: record a job order: %w", err)
@@ -24,9 +25,9 @@ func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrd
 	return nil
 }
 
-// JobOrders returns the last job order of each station. Of two with the same count both come.
-func (s *Store) JobOrders(ctx context.Context) ([]inspection.JobOrder, error) {
-	return s.jobOrders(ctx, "WHERE count = (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station)")
+// JobOrders returns the last n job orders of each station, the oldest first.
+func (s *Store) JobOrders(ctx context.Context, n int) ([]inspection.JobOrder, error) {
+	return s.jobOrders(ctx, "WHERE count > (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station) - ?1 ORDER BY count", n)
 }
 
 // JobOrdersOf returns the job orders of a station, the latest first, at most limit.
@@ -36,13 +37,13 @@ func (s *Store) JobOrdersOf(ctx context.Context, line, station string, limit int
 
 func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (orders []inspection.JobOrder, err error) {
 	err = s.snapshot(ctx, s.own, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT line, station, count, at, by, peer, lot, work_order, product, recipe, expected FROM job_orders o "+terms, args...)
+		rows, err := q.QueryContext(ctx, "SELECT line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since FROM job_orders o "+terms, args...)
 		if err != nil {
 			return err
 		}
 		return each(rows, func() error {
 			var o inspection.JobOrder
-			err := rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected)
+			err := rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since)
 			if err == nil {
 				orders = append(orders, o)
 			}

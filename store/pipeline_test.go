@@ -108,7 +108,6 @@ func TestSharedKeysAllowPartitions(t *testing.T) {
 	}
 	succeed(t, s.Commit(ctx, newParts(1, 2)))
 	for key, repeat := range map[string]string{
-		"run_keys": "UPDATE parts SET serial = 'p1', run_id = 'p1' WHERE serial = 'p2'",
 		"frame_keys": `INSERT INTO results (n, revision, id, line, station, camera, session, seq, effective_verdict, effective_source,
 			received, recorded, open) SELECT -n, 0, id, line, station, camera, session, seq, 'FAIL', '', 0, 0, 0 FROM results`,
 	} {

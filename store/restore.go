@@ -25,7 +25,8 @@ func (t *tx) recordRestore(evidence string, at time.Time) error {
 		return err
 	}
 	t.revision += restoreGap
-	_, err = t.exec("INSERT INTO restores (revision, at, evidence) VALUES (?1, ?2, ?3)", int64(revision), at.UnixMicro(), evidence)
+	_, err = t.exec("INSERT INTO restores (revision, at, evidence, instant) VALUES (?1, ?2, ?3, ?4)",
+		int64(revision), at.UnixMicro(), evidence, int64(t.w.timeline.now()))
 	return err
 }
 
@@ -33,9 +34,10 @@ func (t *tx) recordRestore(evidence string, at time.Time) error {
 const unreleased = `FROM restores r WHERE r.revision = (SELECT max(revision) FROM restores)
 	AND NOT EXISTS (SELECT 1 FROM releases WHERE restore_revision = r.revision AND serial IN ('', ?1))`
 
-// heldAfterRestore reports whether the run with number n began before a restore and was not released since.
-func heldAfterRestore(ctx context.Context, q querier, n int64, serial string) (bool, error) {
-	found, err := readAll(ctx, q, scanValue[int], "SELECT 1 "+unreleased+" AND r.revision >= ?2", serial, n)
+// heldAfterRestore reports whether a run was recorded, or may have been taken, before a restore and was not released since.
+func heldAfterRestore(ctx context.Context, q querier, p *inspection.Part) (bool, error) {
+	taken, _ := p.Order.Began()
+	found, err := readAll(ctx, q, scanValue[int], "SELECT 1 "+unreleased+" AND (r.revision >= ?2 OR r.instant > ?3)", p.Serial, p.Number, int64(taken))
 	return len(found) > 0, err
 }
 

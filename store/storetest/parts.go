@@ -30,6 +30,7 @@ func of(sh shot) inspection.Entry {
 	e.Key.Station, e.Frame.Key.Station = sh.station, sh.station
 	e.Frame.Serial, e.Frame.RunID, e.Frame.View = sh.serial, sh.run, sh.view
 	e.Received = epoch.Add(time.Duration(sh.second) * time.Second)
+	e.Image.XXH128 = fmt.Sprintf("%032x", shots)
 	e.Part = inspection.PartSpec{Views: sh.views, Timeout: 30 * time.Second}
 	return e
 }
@@ -94,7 +95,7 @@ func runsOfParts(t *testing.T, s Store) {
 			[]shot{{view: "top", views: both, verdict: inspection.Pass}},
 			[]state{{1, inspection.Undetermined, false, false, 1}},
 		},
-		"a late view of the earlier run does not bring it back": {
+		"a late good view of the earlier run does not bring it back": {
 			[]shot{{run: "1", view: "top", views: both, verdict: inspection.Pass}, {run: "2", second: 1, verdict: inspection.Fail}, {run: "1", view: "bottom", second: 2, verdict: inspection.Pass}},
 			[]state{{2, inspection.Fail, true, false, 1}, {1, inspection.Pass, true, true, 2}},
 		},

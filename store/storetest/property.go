@@ -20,6 +20,7 @@ func drawEntry(t *rapid.T, session string) inspection.Entry {
 	e.Key.Session, e.Frame.Key.Session = session, session
 	e.Judgement.Node = rapid.SampledFrom([]string{"node-a", "node-b"}).Draw(t, "node")
 	e.Judgement.Role = rapid.SampledFrom([]inspection.Role{inspection.RolePrimary, inspection.RoleLate, inspection.RoleShadow, inspection.RoleRejudge}).Draw(t, "role")
+	e.Frame.Serial += session // or each round would repeat the images of the first
 	e.Frame.Simulated = seq == 6
 	at := epoch.Add(time.Duration(rapid.IntRange(0, 2).Draw(t, "at")) * time.Second)
 	switch rapid.IntRange(0, 5).Draw(t, "kind") {

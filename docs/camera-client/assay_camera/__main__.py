@@ -40,7 +40,7 @@ def main() -> int:
     def inspect(path: pathlib.Path) -> tuple[pathlib.Path, Verdict, float]:
         image, start = path.read_bytes(), time.monotonic()
         verdict = camera.inspect(
-            image, serial=path.stem, budget=args.budget, view=args.view, reference=args.reference
+            image, captured_at=path.stat().st_mtime, serial=path.stem, budget=args.budget, view=args.view, reference=args.reference
         )
         return path, verdict, (time.monotonic() - start) * 1000
 

@@ -55,8 +55,8 @@ class UnknownRecipe(LookupError):
 class _Frame:
     """A frame from its capture until it is recorded."""
 
-    def __init__(self, header: pb.FrameHeader, image: bytes, deadline: float) -> None:
-        self.header, self.image, self.deadline = header, image, deadline
+    def __init__(self, header: pb.FrameHeader, image: bytes, taken: float, deadline: float) -> None:
+        self.header, self.image, self.taken, self.deadline = header, image, taken, deadline
         self.attempt = 1  # deliveries that ended without an answer, plus one
         self.refusals = 0  # answers that were not recorded
         self.not_before = 0.0
@@ -72,6 +72,11 @@ def _tried(nodes: list[str], node: str) -> list[str]:
     if node not in nodes:
         nodes.append(node)
     return others
+
+
+def _stamp(sent: pb.SendTime, now: float) -> None:
+    sent.monotonic.FromNanoseconds(int(now * 1e9))
+    sent.wall.GetCurrentTime()
 
 
 class _Link:
@@ -135,6 +140,8 @@ class Camera:
         *,
         serial: str = "",
         budget: float | None = None,
+        age: float = 0.0,
+        captured_at: float | None = None,
         view: str = "",
         reference: str = "",
         run_id: str = "",
@@ -153,6 +160,8 @@ class Camera:
         BGR8 as in OpenCV, BayerRG8, ...), as an array of height x width or as bytes with size=(width, height).
         budget: seconds until the verdict must be there; None: the recipe's. reference: key of the template to compare
         with; empty: the view. simulated: a trial, recorded apart from production.
+        age: seconds since the image was taken. captured_at: when that was by the camera's own clock, in seconds since 1970,
+        such as a file's st_mtime. State one of them for an image that has waited: it must not count as a new measurement.
 
         It may be called by several threads at once, one for each part on its way. ValueError: `pixels` is wrong.
         RuntimeError: the camera was closed.
@@ -165,7 +174,10 @@ class Camera:
                 product=product, recipe=recipe, encoder=encoder, simulated=simulated,
             )
         )  # fmt: skip
-        header.captured_at.GetCurrentTime()
+        taken = captured - age
+        if captured_at is None:
+            captured_at = time.time() - (time.monotonic() - taken)
+        header.captured_at.FromNanoseconds(int(captured_at * 1e9))
         with self._changed:
             if self._closed:
                 raise RuntimeError("the camera was closed")
@@ -173,7 +185,7 @@ class Camera:
                 terms = self._terms.get(recipe or self._hello.recipe)
                 budget = (terms.budget.ToNanoseconds() / 1e9 if terms else 0) or BUDGET
             header.seq = next(self._seq)
-            frame = _Frame(header, data, captured + budget)
+            frame = _Frame(header, data, taken, captured + budget)
             if self._changed.wait_for(lambda: len(self._kept) < self._max_kept, frame.deadline - time.monotonic()):
                 self._kept[header.seq] = frame
                 self._changed.notify_all()
@@ -264,6 +276,8 @@ class Camera:
         ready.sort(key=lambda f: f.verdict is not None)
         for frame in ready:
             frame.header.attempt = frame.attempt
+            frame.header.age.FromNanoseconds(max(1, int((now - frame.taken) * 1e9)))
+            _stamp(frame.header.sent, now)
             left = frame.deadline - now
             if frame.verdict is None and left > 0:
                 frame.header.budget.FromNanoseconds(int((left - min(MARGIN, left / 4)) * 1e9))
@@ -373,7 +387,9 @@ class Camera:
                     link.cancel()
 
     def _requests(self, link: _Link) -> Iterator[pb.InspectRequest]:
-        yield pb.InspectRequest(hello=self._hello)
+        hello = pb.InspectRequest(hello=self._hello)
+        _stamp(hello.hello.sent, time.monotonic())
+        yield hello
         while True:
             with self._changed:
                 while (message := self._next(link)) is None:  # gRPC may ask once more after the stream has ended

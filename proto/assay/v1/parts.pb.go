@@ -50,7 +50,7 @@ type Part struct {
 	// It is not complete, and no more is waited for: the recipe's part_timeout is over. A view that comes under the same run_id counts
 	// all the same.
 	Closed bool `protobuf:"varint,15,opt,name=closed,proto3" json:"closed,omitempty"`
-	// The part was measured again: a later run counts.
+	// Another run of the serial decides: a later one, or a worse one that may be later.
 	Replaced bool `protobuf:"varint,16,opt,name=replaced,proto3" json:"replaced,omitempty"`
 	// Views that the recipe asks for and that are not there.
 	Missing []string `protobuf:"bytes,17,rep,name=missing,proto3" json:"missing,omitempty"`
@@ -66,7 +66,9 @@ type Part struct {
 	// Name of the node that recorded it. A part whose frames came to several nodes is listed once for each, with the frames that it has.
 	Node string `protobuf:"bytes,23,opt,name=node,proto3" json:"node,omitempty"`
 	// Counts at that node.
-	Number        int64 `protobuf:"varint,24,opt,name=number,proto3" json:"number,omitempty"`
+	Number int64 `protobuf:"varint,24,opt,name=number,proto3" json:"number,omitempty"`
+	// Many parts had this serial within minutes. The interlock refuses it.
+	SerialInDoubt bool `protobuf:"varint,25,opt,name=serial_in_doubt,json=serialInDoubt,proto3" json:"serial_in_doubt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -267,6 +269,13 @@ func (x *Part) GetNumber() int64 {
 		return x.Number
 	}
 	return 0
+}
+
+func (x *Part) GetSerialInDoubt() bool {
+	if x != nil {
+		return x.SerialInDoubt
+	}
+	return false
 }
 
 type PartView struct {
@@ -1154,7 +1163,7 @@ type MayPassResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Nothing but true means yes.
 	Yes bool `protobuf:"varint,1,opt,name=yes,proto3" json:"yes,omitempty"`
-	// Why not: NOT_INSPECTED, RESTORED, OLD, RECIPE, VERDICT or INCOMPLETE; empty with yes.
+	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT or INCOMPLETE; empty with yes.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The same in a sentence for a person.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
@@ -1676,7 +1685,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd1\x05\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf9\x05\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -1703,7 +1712,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\brevision\x18\x15 \x01(\x04R\brevision\x120\n" +
 	"\x05until\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x12\n" +
 	"\x04node\x18\x17 \x01(\tR\x04node\x12\x16\n" +
-	"\x06number\x18\x18 \x01(\x03R\x06number\"\x82\x01\n" +
+	"\x06number\x18\x18 \x01(\x03R\x06number\x12&\n" +
+	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubt\"\x82\x01\n" +
 	"\bPartView\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +

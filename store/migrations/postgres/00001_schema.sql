@@ -4,7 +4,7 @@
 --   * An index that is read in order ends in n, which SQLite adds by itself.
 --   * Tables that grow with results can be partitioned by ranges of n (or result), which rises with time. So each of
 --     their unique indexes contains that column, and no foreign key points to them. The keys that catch repeats are in
---     frame_keys and run_keys, which stay unpartitioned.
+--     frame_keys, which stays unpartitioned.
 
 CREATE TABLE results (
     n                 BIGINT PRIMARY KEY,
@@ -54,6 +54,7 @@ CREATE TABLE results (
     tried             BIGINT NOT NULL DEFAULT 0,
     part              BIGINT NOT NULL DEFAULT 0,
     image_node        TEXT COLLATE "C" NOT NULL DEFAULT '',
+    duplicate         BIGINT NOT NULL DEFAULT 0,
     CHECK (revision >= n),
     CHECK (image_state <> 'kept' OR (image_ref <> '' AND image_sha256 <> ''))
 );
@@ -184,7 +185,9 @@ CREATE TABLE tallies (
 
 CREATE TABLE changes (
     one      BIGINT PRIMARY KEY CHECK (one = 1),
-    revision BIGINT NOT NULL
+    revision BIGINT NOT NULL,
+    instant  BIGINT NOT NULL DEFAULT 0,
+    wall     BIGINT NOT NULL DEFAULT 0
 );
 INSERT INTO changes (one, revision) VALUES (1, 0);
 
@@ -234,14 +237,20 @@ CREATE TABLE parts (
     until           BIGINT NOT NULL,
     revision        BIGINT NOT NULL,
     event           BIGINT NOT NULL,
+    run_order       TEXT COLLATE "C",
+    deadline        BIGINT NOT NULL DEFAULT 0,
+    superseded_by   BIGINT NOT NULL DEFAULT 0,
+    serial_in_doubt BIGINT NOT NULL DEFAULT 0,
     CHECK (verdict <> 'PASS' OR complete = 1)
 );
 CREATE INDEX parts_serial ON parts (serial, line, station, began, n) WHERE serial <> '';
-CREATE INDEX parts_run ON parts (run_id, serial, line, station) WHERE run_id <> '';
+CREATE INDEX parts_run ON parts (run_id, serial, line, station, n) WHERE run_id <> '';
 CREATE INDEX parts_verdict ON parts (verdict, began, n);
 CREATE INDEX parts_lot ON parts (lot, began, n) WHERE lot <> '';
 CREATE INDEX parts_work_order ON parts (work_order, began, n) WHERE work_order <> '';
-CREATE INDEX parts_waiting ON parts (until, n) WHERE complete = 0 AND closed = 0;
+CREATE INDEX parts_current ON parts (serial, line, station, superseded_by, n) WHERE serial <> '';
+CREATE INDEX parts_in_doubt ON parts (deadline) WHERE serial_in_doubt = 1;
+CREATE INDEX parts_waiting ON parts (deadline, n) WHERE complete = 0 AND closed = 0;
 CREATE INDEX parts_changed ON parts (revision) WHERE revision <> n;
 CREATE INDEX parts_told ON parts (event) WHERE event > n;
 
@@ -259,6 +268,7 @@ CREATE TABLE histories (
 INSERT INTO histories (first_revision, id) VALUES (1, '');
 
 CREATE TABLE restores (
+    instant  BIGINT NOT NULL DEFAULT 0,
     revision BIGINT PRIMARY KEY,
     at       BIGINT NOT NULL,
     evidence TEXT COLLATE "C" NOT NULL
@@ -317,6 +327,7 @@ CREATE TABLE job_orders (
     product    TEXT COLLATE "C" NOT NULL,
     recipe     TEXT COLLATE "C" NOT NULL,
     expected   BIGINT NOT NULL,
+    since      BIGINT NOT NULL DEFAULT 0,
     PRIMARY KEY (line, station, count, at, by, peer)
 );
 
@@ -345,38 +356,29 @@ CREATE TABLE clock_sets (
     moved BIGINT NOT NULL
 );
 
--- One result per frame, and one part per named run. Triggers fill both tables, so no statement can bypass them.
+CREATE TABLE epochs (
+    start  BIGINT PRIMARY KEY,
+    gap_ns BIGINT NOT NULL
+);
+
+CREATE TABLE camera_clocks (
+    line      TEXT COLLATE "C" NOT NULL,
+    station   TEXT COLLATE "C" NOT NULL,
+    camera    TEXT COLLATE "C" NOT NULL,
+    offset_ns BIGINT NOT NULL,
+    PRIMARY KEY (line, station, camera)
+);
+
+-- One result per frame. A trigger fills the table, so no statement can bypass it. Runs have no such key: ids begin anew.
 CREATE TABLE frame_keys (
     id TEXT COLLATE "C" PRIMARY KEY,
     n  BIGINT NOT NULL
-);
-
-CREATE TABLE run_keys (
-    run_id  TEXT COLLATE "C" NOT NULL,
-    serial  TEXT COLLATE "C" NOT NULL,
-    line    TEXT COLLATE "C" NOT NULL,
-    station TEXT COLLATE "C" NOT NULL,
-    n       BIGINT NOT NULL,
-    PRIMARY KEY (run_id, serial, line, station)
 );
 
 -- +goose StatementBegin
 CREATE FUNCTION add_frame_keys() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO frame_keys SELECT id, n FROM added;
-    RETURN NULL;
-END $$;
-
-CREATE FUNCTION add_run_keys() RETURNS trigger LANGUAGE plpgsql AS $$
-BEGIN
-    INSERT INTO run_keys SELECT run_id, serial, line, station, n FROM added WHERE run_id <> '';
-    RETURN NULL;
-END $$;
-
-CREATE FUNCTION move_run_key() RETURNS trigger LANGUAGE plpgsql AS $$
-BEGIN
-    DELETE FROM run_keys WHERE (run_id, serial, line, station) = (OLD.run_id, OLD.serial, OLD.line, OLD.station);
-    INSERT INTO run_keys SELECT NEW.run_id, NEW.serial, NEW.line, NEW.station, NEW.n WHERE NEW.run_id <> '';
     RETURN NULL;
 END $$;
 
@@ -387,8 +389,6 @@ END $$;
 -- +goose StatementEnd
 
 CREATE TRIGGER results_keys AFTER INSERT ON results REFERENCING NEW TABLE AS added EXECUTE FUNCTION add_frame_keys();
-CREATE TRIGGER parts_keys AFTER INSERT ON parts REFERENCING NEW TABLE AS added EXECUTE FUNCTION add_run_keys();
-CREATE TRIGGER parts_renamed AFTER UPDATE OF run_id, serial ON parts FOR EACH ROW EXECUTE FUNCTION move_run_key();
 CREATE TRIGGER judgements_no_update BEFORE UPDATE ON judgements FOR EACH ROW EXECUTE FUNCTION refuse_update();
 
 -- +goose Down

@@ -1,0 +1,51 @@
+package inspection
+
+import "time"
+
+// Instant is a point on a store's timeline, in microseconds. The timeline follows monotonic clocks and never runs
+// backwards, whatever happens to a wall clock. It orders events and measures durations; it is not a date.
+// The zero value lies before everything.
+type Instant int64
+
+// Add returns the instant d later.
+func (i Instant) Add(d time.Duration) Instant { return i + Instant(d.Microseconds()) }
+
+// Sub returns the time from earlier to i.
+func (i Instant) Sub(earlier Instant) time.Duration {
+	return time.Duration(i-earlier) * time.Microsecond
+}
+
+// MaxAge bounds ages and doubts, so that sums of them cannot overflow. As a doubt it means "any time before".
+const MaxAge = 60 * 365 * 24 * time.Hour
+
+// Capture is what a node knows of when and by whom an image was taken.
+type Capture struct {
+	Received time.Time     // by the node's monotonic clock
+	Age      time.Duration // at receipt: the image is at least this old
+	Doubt    time.Duration // it may be older by this much
+	Host     string        // the sender's network address, without port
+	Conflict Conflict
+}
+
+// Conflict says whether another camera claimed the same line, station and view when a frame came.
+type Conflict uint8
+
+// The conflicts, by what tells the cameras apart.
+const (
+	NoConflict      Conflict = iota
+	ConflictCamera           // their names or hosts
+	ConflictSession          // only their sessions
+)
+
+// CaptureTime is a Capture on a store's timeline: Earliest <= Taken <= Latest <= Received.
+type CaptureTime struct {
+	Earliest, Latest Instant // bounds of the moment at which the image was taken
+	Taken            Instant // the best estimate; it groups frames into runs and never orders them
+	Received         Instant
+}
+
+// SendTime is the moment at which a client sent a message, by its own clocks.
+type SendTime struct {
+	Monotonic time.Duration // from any origin that stays the same while the connection lasts
+	Wall      time.Time
+}

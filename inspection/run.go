@@ -1,0 +1,163 @@
+package inspection
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+)
+
+// maxRunSources bounds the sources of a run that are told apart.
+const maxRunSources = maxPartViews
+
+// RunOrder holds what puts a run in order with the other runs of its serial at its station. See ADR 0027.
+type RunOrder struct {
+	Start   Instant     `json:"start"`         // estimated capture of the first frame
+	Until   Instant     `json:"until"`         // frames without a run id that were taken before this join the run
+	Latest  Instant     `json:"latest"`        // no frame was taken after this
+	LastBad Instant     `json:"bad,omitempty"` // receipt of the last frame that was not PASS; 0: none
+	Sources []RunSource `json:"sources,omitempty"`
+	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
+}
+
+// RunSource is the newest image of one view that one camera session gave to a run.
+type RunSource struct {
+	View     string   `json:"v,omitempty"`
+	Camera   string   `json:"c"` // name and host
+	Session  string   `json:"s"`
+	Seq      uint64   `json:"n"`
+	Earliest Instant  `json:"e"`
+	Received Instant  `json:"r"`
+	Conflict Conflict `json:"x,omitempty"`
+}
+
+// SourceOf describes a frame for RunOrder.AddSource.
+func SourceOf(f *Frame, at CaptureTime) RunSource {
+	return RunSource{
+		View: f.View, Camera: f.Key.Camera + "@" + f.Capture.Host, Session: f.Key.Session, Seq: f.Key.Seq,
+		Earliest: at.Earliest, Received: at.Received, Conflict: f.Capture.Conflict,
+	}
+}
+
+// Takes reports whether a frame without a run id belongs to the run. One that was taken close to the run's start does:
+// a double trigger must not wash a FAIL away. A later one begins a new run, so that a repaired part can pass.
+func (o *RunOrder) Takes(taken Instant) bool {
+	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
+}
+
+// Observe notes a frame of the run, or a gap.
+func (o *RunOrder) Observe(at CaptureTime, v Verdict) {
+	o.Latest = max(o.Latest, at.Latest)
+	if v != Pass {
+		o.LastBad = max(o.LastBad, at.Received)
+	}
+}
+
+// AddSource notes an image of the run.
+func (o *RunOrder) AddSource(s RunSource) {
+	i := slices.IndexFunc(o.Sources, func(k RunSource) bool {
+		return k.View == s.View && k.Camera == s.Camera && k.Session == s.Session
+	})
+	switch {
+	case i >= 0:
+		k := &o.Sources[i]
+		k.Seq, k.Conflict = max(k.Seq, s.Seq), max(k.Conflict, s.Conflict)
+		if s.Earliest > k.Earliest {
+			k.Earliest, k.Received = s.Earliest, s.Received
+		}
+	case len(o.Sources) < maxRunSources:
+		o.Sources = append(o.Sources, s)
+	default: // the last entry stands for all further ones, and is as old as the oldest
+		k := &o.Sources[len(o.Sources)-1]
+		k.Earliest, k.Conflict = min(k.Earliest, s.Earliest), max(k.Conflict, s.Conflict)
+	}
+}
+
+// HasView reports whether an image of a view came.
+func (o *RunOrder) HasView(view string) bool {
+	return slices.ContainsFunc(o.Sources, func(s RunSource) bool { return s.View == view })
+}
+
+func (o *RunOrder) merge(other RunOrder) {
+	o.Latest, o.LastBad = max(o.Latest, other.Latest), max(o.LastBad, other.LastBad)
+	for _, s := range other.Sources {
+		o.AddSource(s)
+	}
+}
+
+// Began returns the instant after which each view of the run was surely taken, and the first receipt of those images.
+// Both are 0 for a run without an image.
+func (o *RunOrder) Began() (taken, received Instant) {
+	if len(o.Sources) == 0 {
+		return 0, 0
+	}
+	taken, received = math.MaxInt64, math.MaxInt64
+	for _, s := range o.Sources {
+		if !slices.ContainsFunc(o.Sources, func(n RunSource) bool { return n.View == s.View && n.Earliest > s.Earliest }) {
+			taken, received = min(taken, s.Earliest), min(received, s.Received)
+		}
+	}
+	return taken, received
+}
+
+// delay returns how long before its receipt the run may have been taken.
+func (o *RunOrder) delay() time.Duration {
+	taken, received := o.Began()
+	return received.Sub(taken)
+}
+
+// Supersedes reports whether p surely is a later measurement of the same part than old. In doubt it is not, and both
+// runs count.
+func (p *Part) Supersedes(old *Part) bool {
+	taken, received := p.Order.Began()
+	switch {
+	case taken <= old.Order.Latest:
+		return false
+	case received <= old.Order.LastBad: // a bad frame that comes late can only harden, whatever age it states
+		return false
+	case p.RunID == "" && taken < old.Order.Until: // it may be a double trigger that was delivered late
+		return false
+	}
+	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool { return !p.Order.follows(s) })
+}
+
+// follows reports whether nothing that is known of the cameras speaks against the run replacing an older image.
+func (o *RunOrder) follows(old RunSource) bool {
+	// Only a conflict that still lasts counts: when it is resolved, a new measurement must be able to pass.
+	conflict := NoConflict
+	sameCamera, sameSession := false, false
+	for _, s := range o.Sources {
+		if s.Camera == old.Camera && s.Session == old.Session && s.Seq < old.Seq {
+			return false // a camera numbers its frames in the order in which it takes them
+		}
+		if s.View == old.View {
+			conflict = max(conflict, s.Conflict)
+			sameCamera, sameSession = sameCamera || s.Camera == old.Camera, sameSession || s.Session == old.Session
+		}
+	}
+	return conflict == NoConflict || sameSession || conflict == ConflictCamera && sameCamera
+}
+
+// Outranks reports whether p decides rather than other, where neither supersedes the other. The more careful verdict
+// decides, and of equal ones the newer run.
+func (p *Part) Outranks(other *Part) bool {
+	if p.Verdict != other.Verdict {
+		return p.Verdict.MoreCareful(other.Verdict)
+	}
+	mine, _ := p.Order.Began()
+	theirs, _ := other.Order.Began()
+	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(p.Run, other.Run)) > 0
+}
+
+// RepeatWindow is the time within which very many runs of one serial mean that it is no serial.
+const RepeatWindow = 10 * time.Minute
+
+// Follow notes the run that was recorded before this one, and reports whether the serial now has more than limit runs
+// within RepeatWindow.
+func (o *RunOrder) Follow(previous RunOrder, limit int) (tooMany bool) {
+	recent := slices.DeleteFunc(append(slices.Clone(previous.Recent), previous.Start), func(start Instant) bool {
+		return o.Start.Sub(start).Abs() > RepeatWindow
+	})
+	o.Recent = recent[max(0, len(recent)-limit):]
+	return len(recent) >= limit
+}

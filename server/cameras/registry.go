@@ -1,0 +1,247 @@
+// Package cameras tracks the cameras that send to a node: how their clocks run, and which of them claim the same view.
+// From that it works out when and by whom each image was taken. It sees no image and no verdict.
+package cameras
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// conflictMemory is how long two cameras count as in conflict after they were last seen together.
+	conflictMemory = 10 * time.Minute
+	// maxTracked bounds the cameras and the views that are remembered. Those in use are never forgotten.
+	maxTracked = 4096
+	// maxViews bounds the views of one connection that are told apart. Further ones count as the empty view.
+	maxViews = 256
+)
+
+// Registry is safe for concurrent use.
+type Registry struct {
+	shared []string
+	now    func() time.Time
+
+	mu      sync.Mutex
+	cameras map[inspection.CameraName]*camera
+	views   map[viewKey]*view
+}
+
+type camera struct {
+	clock wallClock
+	saved *time.Duration // the offset that the store has
+	late  time.Duration  // the doubt of its last image
+	conns []*Conn
+}
+
+type viewKey struct{ line, station, view string }
+
+// sender is a camera as far as it can be recognised after its restart.
+type sender struct{ camera, host string }
+
+func (s sender) String() string { return s.camera + " at " + cmp.Or(s.host, "this machine") }
+
+type view struct {
+	conns      []*Conn
+	lastSender sender
+	lastFrame  map[sender]time.Time
+	rivals     [2]sender // that were last seen together
+	together   time.Time
+}
+
+// NewRegistry returns an empty registry. shared lists the stations, as LINE/STATION, whose cameras belong together.
+// now is the node's wall clock.
+func NewRegistry(shared []string, now func() time.Time) *Registry {
+	return &Registry{shared: shared, now: now, cameras: map[inspection.CameraName]*camera{}, views: map[viewKey]*view{}}
+}
+
+// Conn is one connection of a camera.
+type Conn struct {
+	registry *Registry
+	key      inspection.FrameKey
+	sender   sender
+	camera   *camera
+	views    map[string]*view
+	transit  transit
+}
+
+// Connect registers a connection until its Close. sent is of the camera's first message, and may be nil.
+func (r *Registry) Connect(key inspection.FrameKey, host string, sent *inspection.SendTime) *Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.cameras) >= maxTracked {
+		maps.DeleteFunc(r.cameras, func(_ inspection.CameraName, c *camera) bool { return len(c.conns) == 0 })
+	}
+	if len(r.views) >= maxTracked {
+		maps.DeleteFunc(r.views, func(_ viewKey, v *view) bool { return len(v.conns) == 0 })
+	}
+	c := &Conn{registry: r, key: key, sender: sender{key.Camera, host}, camera: r.camera(key.CameraName()), views: map[string]*view{}}
+	c.camera.conns = append(c.camera.conns, c)
+	if sent != nil {
+		c.transit.delay(sent.Monotonic, time.Now())
+	}
+	return c
+}
+
+func (r *Registry) camera(name inspection.CameraName) *camera {
+	if r.cameras[name] == nil {
+		r.cameras[name] = &camera{}
+	}
+	return r.cameras[name]
+}
+
+// Namesake returns session and host of another client that is connected under the same name. Empty: there is none.
+func (c *Conn) Namesake() (session, host string) {
+	c.registry.mu.Lock()
+	defer c.registry.mu.Unlock()
+	for _, other := range c.camera.conns {
+		if other.key.Session != c.key.Session {
+			return other.key.Session, other.sender.host
+		}
+	}
+	return "", ""
+}
+
+// Close ends the connection.
+func (c *Conn) Close() {
+	c.registry.mu.Lock()
+	defer c.registry.mu.Unlock()
+	this := func(other *Conn) bool { return other == c }
+	c.camera.conns = slices.DeleteFunc(c.camera.conns, this)
+	for _, v := range c.views {
+		v.conns = slices.DeleteFunc(v.conns, this)
+	}
+}
+
+// Capture works out when a frame was taken. Call it for each frame in the order of receipt. sent may be nil.
+func (c *Conn) Capture(f *inspection.Frame, sent *inspection.SendTime, received time.Time) inspection.Capture {
+	r := c.registry
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	at := inspection.Capture{Received: received, Age: min(max(f.Age, 0), inspection.MaxAge), Host: c.sender.host}
+	if f.Simulated {
+		return at
+	}
+	senderNow := r.now().Round(0).Add(-time.Since(received))
+	if sent != nil {
+		at.Doubt, senderNow = min(c.transit.delay(sent.Monotonic, received), inspection.MaxAge), sent.Wall
+	}
+	switch {
+	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
+		c.camera.late = c.camera.clock.doubt(reading{received.Add(-at.Age - at.Doubt), f.CapturedAt}, senderNow.Add(-at.Age))
+		at.Doubt = min(at.Doubt+c.camera.late, inspection.MaxAge)
+	case f.Age <= 0 && f.Attempt > 1: // sent again by a client that does not say how long it kept the frame
+		at.Doubt = inspection.MaxAge
+	}
+	return at
+}
+
+// Claim notes that the camera sent an image of a view, and reports whether another camera claims that view too.
+func (c *Conn) Claim(name string) inspection.Conflict {
+	r := c.registry
+	if slices.Contains(r.shared, c.key.Line+"/"+c.key.Station) {
+		return inspection.NoConflict
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	v, now := c.view(name), time.Now()
+	if v.lastSender != c.sender {
+		// Cameras that connect for each image are never there together, but they take turns. A replaced one never returns.
+		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool { return now.Sub(at) > conflictMemory })
+		if _, back := v.lastFrame[c.sender]; back {
+			v.rivals, v.together = [2]sender{v.lastSender, c.sender}, now
+		}
+	}
+	v.lastSender, v.lastFrame[c.sender] = c.sender, now
+	conflict, _ := v.conflict(c.sender, c.key.Session)
+	return conflict
+}
+
+func (c *Conn) view(name string) *view {
+	if c.views[name] == nil && len(c.views) >= maxViews {
+		name = ""
+	}
+	if c.views[name] == nil {
+		all, key := c.registry.views, viewKey{c.key.Line, c.key.Station, name}
+		if all[key] == nil {
+			all[key] = &view{lastFrame: map[sender]time.Time{}}
+		}
+		all[key].conns = append(all[key].conns, c)
+		c.views[name] = all[key]
+	}
+	return c.views[name]
+}
+
+// conflict holds one session against the others of the view, and names who is involved.
+func (v *view) conflict(of sender, session string) (conflict inspection.Conflict, who []string) {
+	for _, other := range v.conns {
+		switch {
+		case other.sender != of:
+			conflict, who = max(conflict, inspection.ConflictCamera), append(who, of.String(), other.sender.String())
+		case other.key.Session != session:
+			conflict = inspection.ConflictSession
+			who = append(who, fmt.Sprintf("%s (session %s)", of, session), fmt.Sprintf("%s (session %s)", of, other.key.Session))
+		}
+	}
+	if conflict == inspection.NoConflict && !v.together.IsZero() && time.Since(v.together) <= conflictMemory {
+		return inspection.ConflictCamera, []string{v.rivals[0].String(), v.rivals[1].String()}
+	}
+	return conflict, who
+}
+
+// Warnings names cameras that claim the same view, and cameras whose images come late.
+func (r *Registry) Warnings() (warnings []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for key, v := range r.views {
+		one := &Conn{}
+		if len(v.conns) > 0 {
+			one = v.conns[0]
+		}
+		if _, who := v.conflict(one.sender, one.key.Session); len(who) > 0 {
+			slices.Sort(who)
+			warnings = append(warnings, fmt.Sprintf("several cameras claim view %q of %s/%s: %s. A PASS of one does not replace a FAIL of another: "+
+				"give each its own station or view, or list %[2]s/%[3]s in parts.shared_stations if they belong together",
+				key.view, key.line, key.station, strings.Join(slices.Compact(who), ", ")))
+		}
+	}
+	for name, c := range r.cameras {
+		if len(c.conns) > 0 && c.late > stepSpan {
+			warnings = append(warnings, fmt.Sprintf("the last image of camera %s is %v older by its captured_at than usual, "+
+				"and replaces no FAIL of that time: see whether the camera uploads old images, or its clock was set", name, c.late.Round(time.Second)))
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
+}
+
+// UnsavedOffsets returns the usual offsets that differ from those given to LoadOffsets.
+func (r *Registry) UnsavedOffsets() map[inspection.CameraName]time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	unsaved := map[inspection.CameraName]time.Duration{}
+	for name, c := range r.cameras {
+		if c.clock.known && (c.saved == nil || (c.clock.offset-*c.saved).Abs() > jitter/2) {
+			unsaved[name] = c.clock.offset
+		}
+	}
+	return unsaved
+}
+
+// LoadOffsets takes the usual offsets that the store has. What this process has measured itself stands.
+func (r *Registry) LoadOffsets(offsets map[inspection.CameraName]time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for name, offset := range offsets {
+		c := r.camera(name)
+		if c.saved = &offset; c.clock.base.node.IsZero() {
+			c.clock.known, c.clock.offset = true, offset
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package cameras
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func connect(r *Registry, camera, host, session string) *Conn {
+	return r.Connect(inspection.FrameKey{Line: "l", Station: "s", Camera: camera, Session: session}, host, nil)
+}
+
+func TestDoubtAboutAnImagesAge(t *testing.T) {
+	const s, h = time.Second, time.Hour
+	// After a pause an image comes. camera and sender are how far those clocks are off.
+	type image struct{ pause, camera, sender, late, transit, want time.Duration }
+	for name, images := range map[string][]image{
+		"late by a camera that is ahead": {{camera: h}, {pause: s, camera: h, late: 9 * s, want: 9 * s}, {pause: s, camera: h}},
+		"the sender's PC is set back":    {{camera: h, sender: h}, {pause: s}, {pause: s, late: 9 * s, want: 9 * s}},
+		"the sender's PC is set ahead":   {{}, {pause: 20 * s, camera: h, sender: h, late: 9 * s, want: 9 * s}, {pause: s, camera: h, sender: h}},
+		"only the sender is set":         {{}, {pause: s, sender: h}, {pause: s, sender: -h, late: 9 * s, want: 9 * s}},
+		"only the camera is set back":    {{}, {pause: s, camera: -h, want: h}, {pause: 6 * s, camera: -h, want: h}, {pause: 6 * s, camera: -h}},
+		"a card is uploaded in order": {
+			{}, {pause: 6 * s, late: 90 * s, want: 90 * s}, {pause: 6 * s, late: 80 * s, want: 80 * s}, {pause: 6 * s, late: 70 * s, want: 70 * s},
+		},
+		"held up in the network": {{}, {pause: 9 * s, transit: 4 * s, want: 4 * s}, {pause: s}},
+		"a clock that drifts":    {{}, {pause: 10 * h, camera: -3 * s}, {pause: 10 * h, camera: -6 * s}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, began := connect(NewRegistry(nil, time.Now), "c", "", "1"), time.Now()
+			for i, im := range images {
+				<-time.After(im.pause)
+				sent := time.Now().Add(-im.transit)
+				f := inspection.Frame{CapturedAt: sent.Add(im.camera - im.late)}
+				got := c.Capture(&f, &inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)}, time.Now())
+				if got.Doubt.Round(s/10) != im.want {
+					t.Errorf("%s, image %d: got a doubt of %v, want %v", name, i+1, got.Doubt, im.want)
+				}
+			}
+		})
+	}
+	c := connect(NewRegistry(nil, time.Now), "c", "", "1")
+	if got := c.Capture(&inspection.Frame{Attempt: 2}, nil, time.Now()); got.Doubt != inspection.MaxAge {
+		t.Errorf("sent again without an age: got a doubt of %v, want any age", got.Doubt)
+	}
+}
+
+func TestCamerasThatClaimOneView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRegistry(nil, time.Now)
+		claim := func(when string, c *Conn, view string, want inspection.Conflict) {
+			t.Helper()
+			got, warnings := c.Claim(view), fmt.Sprint(r.Warnings())
+			if got != want || strings.Contains(warnings, "c at pc1") != (want != inspection.NoConflict) {
+				t.Errorf("%s: got conflict %d and %s, want %d", when, got, warnings, want)
+			}
+		}
+		a, b, twin := connect(r, "c", "pc1", "1"), connect(r, "c", "pc2", "2"), connect(r, "c", "pc1", "3")
+		claim("alone", a, "top", inspection.NoConflict)
+		claim("its own new connection", connect(r, "c", "pc1", "1"), "side", inspection.NoConflict)
+		claim("another view", b, "bottom", inspection.NoConflict)
+		claim("the same name and PC", twin, "top", inspection.ConflictSession)
+		twin.Close()
+		claim("another PC", b, "top", inspection.ConflictCamera)
+		a.Close()
+		claim("the first one was replaced", b, "top", inspection.NoConflict)
+		b.Close()
+		a = connect(r, "c", "pc1", "4")
+		claim("they take turns", a, "top", inspection.ConflictCamera)
+		<-time.After(conflictMemory + time.Second)
+		claim("long after", a, "top", inspection.NoConflict)
+	})
+}

@@ -1,0 +1,236 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// member is a frame on its way into its part.
+type member struct {
+	frame    *inspection.Frame
+	spec     inspection.PartSpec
+	judged   *inspection.Judgement // nil for a gap
+	xxh128   string
+	received int64 // as its result has it
+	at       inspection.CaptureTime
+	inferred bool // the frame did not state its serial: its run id did
+}
+
+// member describes an entry's frame. One that says nothing of its capture was taken when it was received.
+func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
+	capture := f.Capture
+	if capture.Received.IsZero() {
+		capture.Received = cmp.Or(it.Received, time.Now())
+	}
+	return member{
+		frame: f, spec: it.Part, judged: it.Judgement, xxh128: it.Image.XXH128, received: receivedAt(it.Received, now),
+		at: t.w.timeline.Load().place(capture), inferred: it.inferred,
+	}
+}
+
+// placement is where a frame belongs.
+type placement struct {
+	part   *partRow   // nil: to no part
+	others []*partRow // the serial's other runs that are not superseded
+	copyOf int64      // the part that has the same image already; then part is nil
+}
+
+// runsOf reads the runs of a serial that a run supersedes, or with 0 those that none does, the last recorded first.
+func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) {
+	if p.Serial == "" {
+		return nil, nil
+	}
+	return readParts(t.ctx, t, currentRuns, p.Serial, p.Line, p.Station, supersededBy)
+}
+
+// runOf finds the run that a frame belongs to, or makes it. There is none for a simulated frame, which would make a
+// good part of an image that no camera took, and none for a gap of which nothing is known but its number.
+func (t *tx) runOf(m member) (to placement, err error) {
+	f, fresh := m.frame, t.newRun(m)
+	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
+		return to, nil
+	}
+	if to.others, err = t.runsOf(&fresh.Part, 0); err != nil {
+		return to, err
+	}
+	if fresh.Serial != "" && len(to.others) == 0 { // the usual case: a part that was never here
+		return placement{part: fresh}, nil
+	}
+	if f.RunID != "" {
+		if to.part, err = readPart(t.ctx, t, namedRun, f.RunID, fresh.Serial, fresh.Line, fresh.Station); err != nil {
+			return to, err
+		}
+		if p := to.part; p != nil && p.supersededBy != 0 && p.Order.HasView(f.View) && !m.inferred {
+			to.part = nil // the camera counts its runs from the start again
+		}
+	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool { return r.Order.Takes(m.at.Taken) }); i >= 0 {
+		to.part = to.others[i]
+	}
+	to.part = cmp.Or(to.part, fresh)
+	if original, err := t.originalOf(m, to.part); err != nil || original != 0 {
+		return placement{copyOf: original}, err
+	}
+	return to, nil
+}
+
+func (t *tx) newRun(m member) *partRow {
+	f, at := m.frame, time.UnixMicro(m.received).UTC()
+	serial, wait := f.Serial, cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
+	if inspection.IsNoRead(serial, t.w.noRead) {
+		serial = "" // or all parts that could not be read would be one
+	}
+	return &partRow{earliest: at, deadline: m.at.Received.Add(wait), Part: inspection.Part{
+		Line: f.Key.Line, Station: f.Key.Station, Serial: serial, RunID: f.RunID, Run: 1, First: at, Until: at.Add(wait),
+		Order: inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
+	}}
+}
+
+// sameImage selects from the last frames of a serial (?1) those with an image (?4) that count at a station (?2, ?3).
+const sameImage = `FROM (SELECT n, part, view, line, station, image_xxh128 FROM results INDEXED BY results_serial
+		WHERE serial = ?1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
+	WHERE r.line = ?2 AND r.station = ?3 AND r.image_xxh128 = ?4 AND r.part <> 0`
+
+// originalOf returns the part that has a frame's image already, or 0. Such a frame is no new measurement. It counts all
+// the same as another view of the same run, and where a model now finds a defect that none found then.
+func (t *tx) originalOf(m member, p *partRow) (part int64, err error) {
+	if p.Serial == "" || m.xxh128 == "" {
+		return 0, nil
+	}
+	query := "SELECT r.part " + sameImage + " AND (r.view = ?5 OR r.part <> ?6)"
+	args := []any{p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n}
+	if j := m.judged; j.Source == inspection.SourceModel && j.Verdict != inspection.Pass {
+		query += " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") + " AND j.source = 'model' AND j.verdict <> 'PASS')"
+	}
+	rows, err := t.QueryContext(t.ctx, query+" LIMIT 1", args...)
+	if err != nil {
+		return 0, err
+	}
+	if err := one(rows, &part); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return 0, fmt.Errorf("look for the same image: %w", err)
+	}
+	return part, nil
+}
+
+// observe notes when a frame of a run was taken.
+func (p *partRow) observe(m member, v inspection.Verdict) {
+	p.Order.Observe(m.at, v)
+	// A second image under a run id alone may show another part: it does not make the run a newer one.
+	if m.judged != nil && (!m.inferred || !p.Order.HasView(m.frame.View)) {
+		p.Order.AddSource(inspection.SourceOf(m.frame, m.at))
+	}
+}
+
+// runChange is a change of a run, for saveRun.
+type runChange struct {
+	before   inspection.Part
+	revision uint64
+	insert   bool // it has no row yet
+	joins    bool // it is new among the runs of its serial
+}
+
+// saveRun writes a run that changed, and puts it in order with the other runs of its serial. Of the runs that none
+// supersedes, one decides: all others are marked as replaced.
+func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
+	if !c.joins { // a late view may show that the run is older than it seemed
+		older, err := t.runsOf(&p.Part, p.n)
+		if err != nil {
+			return err
+		}
+		others = append(others, older...)
+	}
+	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n })
+	was := make([]partRow, len(others))
+	for i, r := range others {
+		was[i] = *r
+	}
+	deciding := orderRuns(p, others)
+	if c.joins && len(others) > 0 {
+		numberRun(p, others)
+		p.SerialInDoubt = t.w.maxRuns > 0 && p.Order.Follow(others[0].Order, t.w.maxRuns)
+	}
+	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
+		return err
+	}
+	for i, r := range others {
+		before := was[i].Part
+		if r == deciding && p.Event == c.revision {
+			before.Event = 0 // an MES that goes by the last message of a serial must end with the run that decides
+		} else if r.supersededBy == was[i].supersededBy && r.Replaced == before.Replaced && r.Run == before.Run {
+			continue
+		}
+		if err := t.rewritePart(r, before); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// orderRuns works out which runs are superseded now that p changed, and returns the one that decides.
+func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
+	all := append(slices.Clip(others), p)
+	supersede := func(r *partRow, by []*partRow) {
+		r.supersededBy = 0
+		if i := slices.IndexFunc(by, func(b *partRow) bool { return b != r && b.Supersedes(&r.Part) }); i >= 0 {
+			r.supersededBy = by[i].n
+		}
+	}
+	for _, r := range all {
+		if r == p || r.supersededBy != 0 {
+			supersede(r, all)
+		} else {
+			supersede(r, all[len(others):])
+		}
+		if r.supersededBy == 0 && (deciding == nil || r.Outranks(&deciding.Part)) {
+			deciding = r
+		}
+	}
+	for _, r := range all {
+		r.Replaced = r != deciding
+	}
+	return deciding
+}
+
+// numberRun gives a new run the next number, or that of a run that was taken after it, which moves up.
+func numberRun(p *partRow, others []*partRow) {
+	p.Run = 1 + slices.MaxFunc(others, func(a, b *partRow) int { return cmp.Compare(a.Run, b.Run) }).Run
+	for _, r := range others {
+		if r.Order.Start > p.Order.Start {
+			p.Run = min(p.Run, r.Run)
+		}
+	}
+	for _, r := range others {
+		if r.Run >= p.Run {
+			r.Run++
+		}
+	}
+}
+
+// SerialWarnings names the serials that too many parts had within the last hour.
+func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err error) {
+	err = s.snapshot(ctx, s.own, func(q querier) error {
+		rows, err := q.QueryContext(ctx, `SELECT DISTINCT serial, line, station FROM (SELECT serial, line, station FROM parts INDEXED BY parts_in_doubt
+			WHERE serial_in_doubt = 1 AND deadline > ?1 ORDER BY deadline DESC LIMIT 100) p ORDER BY serial, line, station LIMIT 5`, int64(s.w.timeline.now().Add(-time.Hour)))
+		if err != nil {
+			return err
+		}
+		return each(rows, func() error {
+			var serial, line, station string
+			if err := rows.Scan(&serial, &line, &station); err != nil {
+				return err
+			}
+			warnings = append(warnings, fmt.Sprintf("%s/%s: %s", line, station, inspection.SerialDoubt(serial)))
+			return nil
+		})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: read the serials that are in doubt: %w", err)
+	}
+	return warnings, nil
+}

@@ -1,0 +1,126 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// maxEpochGap bounds how far the timeline jumps on the word of a wall clock. It is beyond any part's timeout.
+	maxEpochGap = 48 * time.Hour
+	// maxEpochs is how many epochs back an age is followed. An older image may have been taken at any time.
+	maxEpochs = 64
+)
+
+// timeline maps this process's monotonic clock to inspection.Instant.
+type timeline struct{ atomic.Pointer[clockSync] }
+
+// clockSync is one moment by both clocks. It is never changed.
+type clockSync struct {
+	local  time.Time
+	at     inspection.Instant
+	epochs []epoch // the newest first
+}
+
+// epoch begins where no monotonic clock connects the timeline with its past, as after a restart.
+type epoch struct {
+	start inspection.Instant
+	gap   time.Duration // by which the timeline jumped to start. A wall clock said so: any other time may have passed.
+}
+
+func (c *clockSync) instant(t time.Time) inspection.Instant { return c.at.Add(t.Sub(c.local)) }
+
+func (l *timeline) now() inspection.Instant { return l.Load().instant(time.Now()) }
+
+// Now returns the present on the store's timeline.
+func (s *Store) Now() inspection.Instant { return s.w.timeline.now() }
+
+// CaptureTime places a capture on the store's timeline.
+func (s *Store) CaptureTime(c inspection.Capture) inspection.CaptureTime {
+	return s.w.timeline.Load().place(c)
+}
+
+func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
+	received := c.instant(of.Received)
+	taken := received.Add(-of.Age)
+	at := inspection.CaptureTime{Earliest: taken.Add(-of.Doubt), Taken: taken, Latest: taken, Received: received}
+	if len(c.epochs) > 0 { // the interruption may have been much longer than its gap
+		at.Latest, at.Received = max(at.Latest, c.epochs[0].start), max(at.Received, c.epochs[0].start)
+	}
+	for i, e := range c.epochs { // or it may have taken no time at all
+		if at.Earliest >= e.start {
+			break
+		}
+		if at.Earliest = at.Earliest.Add(-e.gap); i == maxEpochs-1 {
+			at.Earliest = 0
+		}
+	}
+	at.Earliest = max(at.Earliest, 0)
+	return at
+}
+
+// firstInstant is the least at which a new timeline begins: ages must have room before it, also on a PC in 1970.
+const firstInstant = inspection.Instant(1 << 50)
+
+// resumeTimeline goes on after the last instant that was recorded.
+func (s *Store) resumeTimeline(ctx context.Context) error {
+	sync := &clockSync{local: time.Now()}
+	wall := s.cfg.Now()
+	err := s.snapshot(ctx, s.own, func(q querier) error {
+		var last inspection.Instant
+		var lastWall time.Time
+		rows, err := q.QueryContext(ctx, "SELECT instant, wall FROM changes WHERE one = 1")
+		if err != nil {
+			return err
+		}
+		if err := one(rows, &last, timeColumn{&lastWall}); err != nil {
+			return err
+		}
+		if last == 0 {
+			sync.at = max(inspection.Instant(wall.UnixMicro()), firstInstant)
+			return nil
+		}
+		gap := min(max(wall.Sub(lastWall), time.Microsecond), maxEpochGap)
+		sync.at = last.Add(gap)
+		sync.epochs, err = readEpochs(ctx, q)
+		sync.epochs = slices.Insert(sync.epochs, 0, epoch{sync.at, gap})
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("store: read the timeline: %w", err)
+	}
+	s.w.timeline.Store(sync)
+	s.w.newEpoch = len(sync.epochs) > 0
+	return nil
+}
+
+func readEpochs(ctx context.Context, q querier) (epochs []epoch, err error) {
+	rows, err := q.QueryContext(ctx, "SELECT start, gap_ns FROM epochs ORDER BY start DESC LIMIT ?1", maxEpochs)
+	if err != nil {
+		return nil, err
+	}
+	err = each(rows, func() error {
+		var e epoch
+		if err := rows.Scan(&e.start, &e.gap); err != nil {
+			return err
+		}
+		epochs = append(epochs, e)
+		return nil
+	})
+	return epochs, err
+}
+
+// writeEpoch records this start's epoch with its first change: a node must be able to start on a full disk.
+func (t *tx) writeEpoch() error {
+	if !t.w.newEpoch {
+		return nil
+	}
+	e := t.w.timeline.Load().epochs[0]
+	_, err := t.exec("INSERT INTO epochs (start, gap_ns) VALUES (?1, ?2) ON CONFLICT DO NOTHING", int64(e.start), int64(e.gap))
+	return err
+}
