@@ -111,7 +111,7 @@ func (o *RunOrder) delay() time.Duration {
 func (p *Part) Supersedes(old *Part) bool {
 	taken, received := p.Order.Began()
 	switch {
-	case taken <= old.Order.Latest:
+	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
 		return false
 	case received <= old.Order.LastBad: // a bad frame that comes late can only harden, whatever age it states
 		return false
@@ -121,15 +121,22 @@ func (p *Part) Supersedes(old *Part) bool {
 	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool { return !p.Order.follows(s) })
 }
 
-// follows reports whether nothing that is known of the cameras speaks against the run replacing an older image.
+// NumberedBefore reports whether a camera gave a frame of the run a lower number than one of the other run. A camera
+// numbers its frames in the order in which it takes them.
+func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
+	return slices.ContainsFunc(o.Sources, func(s RunSource) bool {
+		return slices.ContainsFunc(other.Sources, func(k RunSource) bool {
+			return s.Camera == k.Camera && s.Session == k.Session && s.Seq < k.Seq
+		})
+	})
+}
+
+// follows reports whether the run may replace an older image, as far as a conflict of cameras goes.
 func (o *RunOrder) follows(old RunSource) bool {
 	// Only a conflict that still lasts counts: when it is resolved, a new measurement must be able to pass.
 	conflict := NoConflict
 	sameCamera, sameSession := false, false
 	for _, s := range o.Sources {
-		if s.Camera == old.Camera && s.Session == old.Session && s.Seq < old.Seq {
-			return false // a camera numbers its frames in the order in which it takes them
-		}
 		if s.View == old.View {
 			conflict = max(conflict, s.Conflict)
 			sameCamera, sameSession = sameCamera || s.Camera == old.Camera, sameSession || s.Session == old.Session

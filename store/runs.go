@@ -201,7 +201,7 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 func numberRun(p *partRow, others []*partRow) {
 	p.Run = 1 + slices.MaxFunc(others, func(a, b *partRow) int { return cmp.Compare(a.Run, b.Run) }).Run
 	for _, r := range others {
-		if r.Order.Start > p.Order.Start {
+		if r.Order.Start > p.Order.Start || p.Order.NumberedBefore(&r.Order) {
 			p.Run = min(p.Run, r.Run)
 		}
 	}

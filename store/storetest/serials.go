@@ -58,6 +58,7 @@ func laterRuns(t *testing.T, s Store) {
 	} {
 		c.known.station, c.known.serial, c.later.station = "S1", name, "S1"
 		known, later := of(c.known), of(c.later)
+		later.Key.Session, later.Frame.Key.Session = "other", "other" // so that their numbers say nothing
 		commit(t, s, known, later)
 		setSerial(t, s, later, name)
 		p := latest(t, s, "S1", name)
