@@ -17,11 +17,12 @@ import (
 	"github.com/assay-vision/assay/store/storetest"
 )
 
-// measureRun records a run of its own, with a picture of its own, a minute after the one before.
+// measureRun records a run of its own, with a picture of its own, taken now.
 func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspection.Verdict) {
 	t.Helper()
 	e := storetest.Entry(60*run, v)
 	e.Frame.Serial, e.Frame.RunID, e.Image.XXH128 = serial, fmt.Sprint(run), fmt.Sprintf("%032x", run)
+	e.Frame.Capture.Received = time.Now()
 	noError(t, s.Commit(t.Context(), []inspection.Entry{e}))
 }
 
@@ -87,6 +88,9 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 			noError(t, open(t, dir).Close())
 			s = open(t, dir)
 			wantRefusal(t, s, "A", inspection.RefusalRestored)
+			old := storetest.Entry(1000, inspection.Pass) // taken before the restore: a FAIL after it may be lost
+			noError(t, s.Commit(t.Context(), []inspection.Entry{old}))
+			wantRefusal(t, s, old.Frame.Serial, inspection.RefusalRestored)
 			measureRun(t, s, 4, "A", inspection.Pass)
 			noError(t, s.Close())
 			if p := wantRefusal(t, open(t, dir), "A", ""); p.Revision <= lost.Revision {

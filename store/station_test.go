@@ -55,7 +55,6 @@ func newStation(tb *testing.T, t rapid.TB, template string) *station {
 	s := &station{t: t, dir: tb.TempDir()}
 	s.must(os.CopyFS(s.dir, os.DirFS(template)))
 	s.start()
-	s.must(s.store.ReleaseParts(background, inspection.Release{All: true, By: "test", Reason: "a copy counts as a restore"}))
 	return s
 }
 
