@@ -1,4 +1,5 @@
-# golangci-lint v2, run by `make lint`. Few linters, each for a fault that we would really make; what a reviewer sees at
+# golangci-lint v2, run by `make lint` and `make test`.
+# Few linters, each for a fault that we would really make; what a reviewer sees at
 # once (line length, naming taste) is not here. Build tags come from GOFLAGS in scripts/env.sh.
 version: "2"
 
@@ -89,3 +90,11 @@ linters:
 formatters:
   enable:
     - gofmt
+
+run:
+  # Several checkouts on one machine may be tested at once.
+  allow-parallel-runners: true
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0

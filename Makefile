@@ -37,7 +37,7 @@ demo-mes: build ## Which parts an MES lets go and stops, and that it hears of ea
 	@bin/assay demo --mes
 
 .PHONY: test
-test: ## Format, vet, build and all tests, with the seconds of each stage
+test: ## Format, vet, lint, build and all tests, with the seconds of each stage
 	@scripts/test.sh
 
 .PHONY: race

@@ -90,7 +90,7 @@ func TestAccountsAreForPeople(t *testing.T) {
 }
 
 // ended waits for the end of a session and returns why.
-func ended(t *testing.T, valid context.Context) error {
+func ended(valid context.Context, t *testing.T) error {
 	t.Helper()
 	select {
 	case <-valid.Done():
@@ -121,7 +121,7 @@ func TestSessionsEnd(t *testing.T) {
 		if err := end(b, token); err != nil {
 			t.Fatal(err)
 		}
-		_ = ended(t, valid)
+		_ = ended(valid, t)
 		if _, _, err := b.Session(token); !errors.Is(err, inspection.ErrUnauthenticated) {
 			t.Errorf("after %s: got %v, want ErrUnauthenticated", how, err)
 		}
@@ -164,6 +164,9 @@ func TestSessionsAndTriesInTime(t *testing.T) {
 			t.Errorf("after a right one: got %v after %v, want no waiting", err, time.Since(began))
 		}
 		_, valid, err := b.Session(token)
+		if err != nil {
+			t.Fatal(err)
+		}
 		for range 10 {
 			time.Sleep(20 * time.Minute)
 			if _, _, err = b.Session(token); err != nil {
@@ -172,7 +175,7 @@ func TestSessionsAndTriesInTime(t *testing.T) {
 		}
 		time.Sleep(31 * time.Minute)
 		synctest.Wait()
-		if why := ended(t, valid); !errors.Is(why, inspection.ErrUnauthenticated) || !strings.Contains(why.Error(), "30m") {
+		if why := ended(valid, t); !errors.Is(why, inspection.ErrUnauthenticated) || !strings.Contains(why.Error(), "30m") {
 			t.Errorf("after half an hour without a call: got %v, want that it says so", why)
 		}
 	})
@@ -202,7 +205,7 @@ func TestAccountsAreLearned(t *testing.T) {
 	if err := there.Learn(t.Context(), here.Acts()); err != nil {
 		t.Fatal(err)
 	}
-	_ = ended(t, valid)
+	_ = ended(valid, t)
 	if string(inspection.DigestActs(here.Acts())) != string(inspection.DigestActs(there.Acts())) {
 		t.Error("two nodes that know the same have another digest")
 	}

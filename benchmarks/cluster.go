@@ -178,12 +178,12 @@ func theWay(ctx context.Context, s *suite) error {
 	const perSecond = 10
 	length := 2 * s.Unit
 	var cameras [2]*load.Client
+	defer func() { closeClients(cameras[:]) }()
 	var tables [2]load.Schedule
 	for i, n := range nodes {
 		if cameras[i], err = n.dialTCP(ctx, clusterModel, 1); err != nil {
 			return err
 		}
-		defer cameras[i].Close()
 		for at := time.Duration(i) * time.Second / (2 * perSecond); at < length; at += time.Second / perSecond {
 			tables[i] = append(tables[i], load.Arrival{At: at, Picture: len(tables[i])})
 		}
@@ -201,14 +201,28 @@ func theWay(ctx context.Context, s *suite) error {
 	if _, _, err := p50(); err != nil { // the first frames are judged at home: nobody knows the other one yet
 		return err
 	}
+	return s.forwardingRow(ctx, nodes[1], p50, func() (time.Duration, error) { return bare(s.Unit, perSecond) })
+}
+
+// closeClients closes those that were opened.
+func closeClients(clients []*load.Client) {
+	for _, c := range clients {
+		if c != nil {
+			_ = c.Close()
+		}
+	}
+}
+
+// forwardingRow measures what forwarding to peer adds, each time between two runs of bare calls.
+func (s *suite) forwardingRow(ctx context.Context, peer *child, p50 func() (there, here served, err error), bare func() (time.Duration, error)) error {
 	var pairs []pair
 	var added []float64
-	before, err := bare(s.Unit, perSecond)
+	before, err := bare()
 	for range s.Pairs {
 		if err != nil {
 			return err
 		}
-		judged, err := nodes[1].metric(ctx, "assay_server_peer_frames_total")
+		judged, err := peer.metric(ctx, "assay_server_peer_frames_total")
 		if err != nil {
 			return err
 		}
@@ -216,11 +230,11 @@ func theWay(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		now, err := nodes[1].metric(ctx, "assay_server_peer_frames_total")
+		now, err := peer.metric(ctx, "assay_server_peer_frames_total")
 		if err != nil {
 			return err
 		}
-		after, err := bare(s.Unit, perSecond)
+		after, err := bare()
 		if err != nil {
 			return err
 		}
@@ -317,31 +331,7 @@ func unequal(ctx context.Context, s *suite) error {
 		return err
 	}
 	run := func(recipe string) (good float64, fault string, err error) {
-		var mu sync.Mutex
-		var all []load.Outcome
-		var work sync.WaitGroup
-		for i, n := range nodes {
-			var turn load.Schedule
-			for k := i; k < len(table); k += len(nodes) {
-				turn = append(turn, table[k])
-			}
-			c, dialErr := n.dialTCP(ctx, recipe, 8)
-			if dialErr != nil {
-				return 0, "", dialErr
-			}
-			work.Go(func() {
-				defer c.Close()
-				o := napOptions()
-				o.Budget = 10 * nap
-				out, runErr := c.Open(ctx, turn, o)
-				mu.Lock()
-				defer mu.Unlock()
-				all, err = append(all, out...), errors.Join(err, runErr)
-			})
-		}
-		work.Wait()
-		r := load.NewReport(all)
-		return r.Goodput(), late(r), err
+		return sendInTurn(ctx, nodes, table, recipe)
 	}
 	var pairs []pair
 	var routed, turns []float64
@@ -366,6 +356,35 @@ func unequal(ctx context.Context, s *suite) error {
 	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*nap)
 	s.add(row)
 	return nil
+}
+
+// sendInTurn deals a timetable to the nodes round robin, and returns the share that was judged in time.
+func sendInTurn(ctx context.Context, nodes []*child, table load.Schedule, recipe string) (good float64, fault string, err error) {
+	var mu sync.Mutex
+	var all []load.Outcome
+	var work sync.WaitGroup
+	for i, n := range nodes {
+		var turn load.Schedule
+		for k := i; k < len(table); k += len(nodes) {
+			turn = append(turn, table[k])
+		}
+		c, dialErr := n.dialTCP(ctx, recipe, 8)
+		if dialErr != nil {
+			return 0, "", dialErr
+		}
+		work.Go(func() {
+			defer c.Close()
+			o := napOptions()
+			o.Budget = 10 * nap
+			out, runErr := c.Open(ctx, turn, o)
+			mu.Lock()
+			defer mu.Unlock()
+			all, err = append(all, out...), errors.Join(err, runErr)
+		})
+	}
+	work.Wait()
+	r := load.NewReport(all)
+	return r.Goodput(), late(r), err
 }
 
 // slower: one of four nodes becomes four times slower while frames come.

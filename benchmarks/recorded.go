@@ -40,6 +40,7 @@ func recordingInTime(ctx context.Context, s *suite) error {
 		return err
 	}
 	nodes, cameras := map[bool]*child{}, map[bool]*load.Client{}
+	defer func() { closeClients([]*load.Client{cameras[true], cameras[false]}) }()
 	for _, recorded := range []bool{true, false} {
 		n, err := s.node(ctx, recorded)
 		if err != nil {
@@ -49,11 +50,11 @@ func recordingInTime(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		defer func() { _ = c.Close() }()
+		cameras[recorded] = c
 		if _, err := w.saturate(ctx, n, c, s.Unit/2, lightWindow); err != nil { // warm
 			return err
 		}
-		nodes[recorded], cameras[recorded] = n, c
+		nodes[recorded] = n
 	}
 	var pairs []pair
 	var last served

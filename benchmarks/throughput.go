@@ -148,12 +148,7 @@ func (s *suite) addedByTLS(ctx context.Context, w *workload) error {
 	if err != nil {
 		return err
 	}
-	config := n.config
-	config.secure, config.dir = true, filepath.Join(s.Dir, "secure")
-	if err := os.MkdirAll(config.dir, 0o750); err != nil {
-		return err
-	}
-	secure, err := start(ctx, config)
+	secure, err := s.secureTwin(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -200,6 +195,16 @@ func (s *suite) addedByTLS(ctx context.Context, w *workload) error {
 	row.Raw = fmt.Sprintf("plain p50 %.3f ms", j.raw.Median)
 	s.add(row)
 	return nil
+}
+
+// secureTwin starts a node like n that speaks TLS.
+func (s *suite) secureTwin(ctx context.Context, n *child) (*child, error) {
+	config := n.config
+	config.secure, config.dir = true, filepath.Join(s.Dir, "secure")
+	if err := os.MkdirAll(config.dir, 0o750); err != nil {
+		return nil, err
+	}
+	return start(ctx, config)
 }
 
 func (s *suite) addedLatencyOf(ctx context.Context, w *workload, recorded bool, name string, bar Bar) error {

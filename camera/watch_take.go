@@ -20,7 +20,8 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	late := now.Sub(f.since) >= w.cfg.GiveUp
 	shot = Shot{Name: name}
 	row, listed := w.table.rows[name]
-	if w.cfg.CSV != "" && !listed && !late {
+	unlisted := w.cfg.CSV != "" && !listed
+	if unlisted && !late {
 		return Shot{}, false, nil
 	}
 	shot.Frame = row.Frame
@@ -28,7 +29,7 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	if !w.cfg.NoSerial && !w.table.serials {
 		shot.Frame.Serial, serialErr = serialFromName(name)
 	}
-	if w.cfg.CSV != "" && !listed {
+	if unlisted {
 		return shot, false, w.giveUp(name, f, fmt.Errorf("%w: it has no row in the table of frames: add one and put the picture back", inspection.ErrInvalid))
 	}
 	data, info, err := w.read(name, f)
@@ -47,25 +48,11 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 			image, err = inspection.Image{}, errZeros
 		}
 	}
-	switch {
-	case err == nil && serialErr != nil:
+	if err != nil {
+		return shot, false, w.unreadable(name, f, err, late)
+	}
+	if serialErr != nil {
 		return shot, false, w.giveUp(name, f, serialErr)
-	case err == nil:
-	case errors.Is(err, errFinal):
-		return shot, false, w.giveUp(name, f, err)
-	case errors.Is(err, errZeros):
-		if f.anew >= restlessLooks && !f.named {
-			f.named = true
-			w.log.Warn("a picture that is written anew at every look is not judged: it ends in zeros, so nobody can tell whether it is whole; write it as PNG, or rename it into place", "file", name)
-		}
-		return Shot{}, false, nil
-	case !late:
-		if f.state != fileNew { // a restless one is another at the next look
-			f.state = fileUnfinished
-		}
-		return Shot{}, false, nil
-	default:
-		return shot, false, w.giveUp(name, f, fmt.Errorf("%w; the file has not changed for %v: let the program that writes it finish, or write it anew", err, w.cfg.GiveUp))
 	}
 	if shot.Frame.CapturedAt.IsZero() {
 		shot.Frame.CapturedAt = info.ModTime()
@@ -73,6 +60,27 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	shot.Frame.Image, shot.Frame.Age = image, time.Since(f.since)
 	shot.mark = w.out(name, f, data)
 	return shot, true, nil
+}
+
+// unreadable gives up a file that holds no picture, or leaves it for the next look while its writer may still finish.
+func (w *Watch) unreadable(name string, f *watched, err error, late bool) error {
+	switch {
+	case errors.Is(err, errFinal):
+		return w.giveUp(name, f, err)
+	case errors.Is(err, errZeros):
+		if f.anew >= restlessLooks && !f.named {
+			f.named = true
+			w.log.Warn("a picture that is written anew at every look is not judged: it ends in zeros, so nobody can tell whether it is whole; write it as PNG, or rename it into place", "file", name)
+		}
+		return nil
+	case !late:
+		if f.state != fileNew { // a restless one is another at the next look
+			f.state = fileUnfinished
+		}
+		return nil
+	default:
+		return w.giveUp(name, f, fmt.Errorf("%w; the file has not changed for %v: let the program that writes it finish, or write it anew", err, w.cfg.GiveUp))
+	}
 }
 
 // out notes a shot that is handed out.
@@ -137,8 +145,7 @@ func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
 var errZeros = errors.New("it ends in zeros")
 
 func endsInZeros(data []byte) bool {
-	switch formats.KindOf(data) {
-	case formats.JPEG, formats.PNG:
+	if kind := formats.KindOf(data); kind == formats.JPEG || kind == formats.PNG {
 		return false
 	}
 	const tail = 512

@@ -66,7 +66,7 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *trip) (inspect
 				home()
 			default:
 				asked = time.Now() // who is only slow says so
-				r.inquire(t, job)
+				r.inquire(t, job)  //nolint:contextcheck // the probe outlives the frame and ends with the router
 				overdue.Reset(t.slack())
 			}
 		case <-ctx.Done():

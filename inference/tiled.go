@@ -54,7 +54,8 @@ func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
 // others is not begun any more. order is the frame's. It releases s.
 func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.Grid) error {
 	order.Follow, order.Pledge = len(g.Tiles)-1, pledgeOf(order, s.in, g, len(g.Tiles))
-	defer e.batcher.Pledge(order.Pledge)()
+	withdraw := e.batcher.Pledge(order.Pledge)
+	defer withdraw()
 	err := e.gate.enter(ctx, order.Class, func() (time.Time, bool) { return e.batcher.Latest(s.in.model.session, order) })
 	if err != nil {
 		e.gateRefused(order, err)

@@ -115,6 +115,7 @@ func Open(js []Judgement, announced []Announcement, ds []Disposition) bool {
 			return false
 		case RealDefect, FalseCall:
 			said[target{d.Judgement, d.DefectID}] = true
+		case Escape, Withdrawn: // they decide no called defect
 		}
 	}
 	for i, j := range js {

@@ -74,6 +74,7 @@ func listen(ds []Disposition) words {
 		case FalseCall:
 			delete(real, t)
 			w.falls[t] = struct{}{}
+		case Withdrawn: // Standing has applied it
 		}
 	}
 	since := -1 // only a judged_good that rules takes back what was said before it

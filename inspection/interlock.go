@@ -36,30 +36,36 @@ type PassageTerms struct {
 // MayPass decides whether a part may move on from a station. latest is its last run there, nil where there is none. Yes needs a
 // run that is complete, was replaced by no other, and has the verdict PASS.
 func MayPass(latest *Part, terms PassageTerms) Passage {
-	no := func(r Refusal, format string, args ...any) Passage {
-		return Passage{Refusal: r, Why: fmt.Sprintf(format, args...)}
-	}
 	switch {
 	case latest == nil:
-		return no(RefusalNotInspected, "the part was not inspected at this station")
+		return refuse(RefusalNotInspected, "the part was not inspected at this station")
 	case latest.Restored:
-		return no(RefusalRestored, "the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
+		return refuse(RefusalRestored, "the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
 			"measure it again in a new run, or ask an admin for 'assay release'")
 	case latest.SerialInDoubt:
-		return no(RefusalSerial, "%s", SerialDoubt(latest.Serial))
+		return refuse(RefusalSerial, "%s", SerialDoubt(latest.Serial))
 	case latest.Replaced:
-		return no(RefusalOld, "run %d of the part was replaced by a later one", latest.Run)
+		return refuse(RefusalOld, "run %d of the part was replaced by a later one", latest.Run)
 	case !terms.Since.IsZero() && !latest.First.After(terms.Since):
-		return no(RefusalOld, "the part was last inspected at %s, not after %s", latest.First.Format(time.RFC3339), terms.Since.Format(time.RFC3339))
+		return refuse(RefusalOld, "the part was last inspected at %s, not after %s", latest.First.Format(time.RFC3339), terms.Since.Format(time.RFC3339))
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(terms.Since):
-		return no(RefusalOld, "the part was last inspected at %s, by a clock that was set by %v since: measure it again", latest.First.Format(time.RFC3339), latest.ClockSet.Round(time.Second))
+		return refuse(RefusalOld, "the part was last inspected at %s, by a clock that was set by %v since: measure it again", latest.First.Format(time.RFC3339), latest.ClockSet.Round(time.Second))
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(terms.Since):
-		return no(RefusalOld, "an image of the part came up to %v late, and may be from before %s: measure it again", latest.Order.delay().Round(time.Millisecond), terms.Since.Format(time.RFC3339))
+		return refuse(RefusalOld, "an image of the part came up to %v late, and may be from before %s: measure it again", latest.Order.delay().Round(time.Millisecond), terms.Since.Format(time.RFC3339))
 	case terms.Recipe != "" && latest.Recipe != terms.Recipe:
-		return no(RefusalRecipe, "the part was judged by recipe %q, not by %q", latest.Recipe, terms.Recipe)
+		return refuse(RefusalRecipe, "the part was judged by recipe %q, not by %q", latest.Recipe, terms.Recipe)
 	case terms.Recipe != "" && latest.OtherRecipe != "":
-		return no(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q", latest.OtherRecipe, terms.Recipe)
+		return refuse(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q", latest.OtherRecipe, terms.Recipe)
 	}
+	return passageByVerdict(latest)
+}
+
+func refuse(r Refusal, format string, args ...any) Passage {
+	return Passage{Refusal: r, Why: fmt.Sprintf(format, args...)}
+}
+
+// passageByVerdict answers for a run that counts.
+func passageByVerdict(latest *Part) Passage {
 	var bad []string
 	for _, v := range latest.Views {
 		if verdict := v.Verdict(); verdict != Pass {
@@ -72,13 +78,13 @@ func MayPass(latest *Part, terms PassageTerms) Passage {
 	}
 	switch {
 	case len(bad) > 0:
-		return no(RefusalVerdict, "the part is %s: %s", latest.Verdict, strings.Join(bad, ", "))
+		return refuse(RefusalVerdict, "the part is %s: %s", latest.Verdict, strings.Join(bad, ", "))
 	case !latest.Complete && len(latest.Missing()) > 0:
-		return no(RefusalIncomplete, "the part is not complete: view %s is missing", strings.Join(latest.Missing(), ", "))
+		return refuse(RefusalIncomplete, "the part is not complete: view %s is missing", strings.Join(latest.Missing(), ", "))
 	case !latest.Complete:
-		return no(RefusalIncomplete, "the part is not complete")
+		return refuse(RefusalIncomplete, "the part is not complete")
 	case latest.Verdict != Pass:
-		return no(RefusalVerdict, "the part is %s", latest.Verdict)
+		return refuse(RefusalVerdict, "the part is %s", latest.Verdict)
 	}
 	return Passage{Yes: true, Why: "the part is PASS"}
 }

@@ -11,17 +11,17 @@ import (
 	"testing/fstest"
 )
 
-func ask(h http.Handler, path string, headers ...string) *http.Response {
+func ask(h http.Handler, path string, headers ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodGet, path, nil)
 	for i := 0; i+1 < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
-	return w.Result()
+	return w
 }
 
-func bodyOf(t *testing.T, resp *http.Response) string {
+func bodyOf(t *testing.T, resp *httptest.ResponseRecorder) string {
 	t.Helper()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil {
@@ -62,23 +62,23 @@ func TestTheFilesOfAPage(t *testing.T) {
 		{"/assets/_rest-a1.js", "*/*", 200, "text/javascript", "public, max-age=31536000, immutable"},
 	} {
 		resp := ask(h, c.path, "Accept", c.accept)
-		if got := resp.Header; resp.StatusCode != c.status || !strings.HasPrefix(got.Get("Content-Type"), c.kind) || got.Get("Cache-Control") != c.cache {
-			t.Errorf("%s: got %d %v, want %d %s, cached %q", c.path, resp.StatusCode, got, c.status, c.kind, c.cache)
+		if got := resp.Header(); resp.Code != c.status || !strings.HasPrefix(got.Get("Content-Type"), c.kind) || got.Get("Cache-Control") != c.cache {
+			t.Errorf("%s: got %d %v, want %d %s, cached %q", c.path, resp.Code, got, c.status, c.kind, c.cache)
 		}
 		if c.status != 200 {
 			continue
 		}
-		if again := ask(h, c.path, "Accept", c.accept, "If-None-Match", resp.Header.Get("ETag")); again.StatusCode != 304 {
-			t.Errorf("%s again: got %d, want 304", c.path, again.StatusCode)
+		if again := ask(h, c.path, "Accept", c.accept, "If-None-Match", resp.Header().Get("ETag")); again.Code != 304 {
+			t.Errorf("%s again: got %d, want 304", c.path, again.Code)
 		}
 	}
 	plain, zipped := ask(h, "/assets/main-a1b.js"), ask(h, "/assets/main-a1b.js", "Accept-Encoding", "gzip, br")
-	if got := bodyOf(t, plain); got != script || plain.Header.Get("Content-Encoding") != "" {
-		t.Errorf("got %d bytes %v, want the script as it is", len(got), plain.Header)
+	if got := bodyOf(t, plain); got != script || plain.Header().Get("Content-Encoding") != "" {
+		t.Errorf("got %d bytes %v, want the script as it is", len(got), plain.Header())
 	}
 	z, err := gzip.NewReader(zipped.Body)
-	if err != nil || zipped.Header.Get("Content-Encoding") != "gzip" || zipped.Header.Get("ETag") == plain.Header.Get("ETag") {
-		t.Fatalf("got %v, %v; want gzip under a tag of its own", zipped.Header, err)
+	if err != nil || zipped.Header().Get("Content-Encoding") != "gzip" || zipped.Header().Get("ETag") == plain.Header().Get("ETag") {
+		t.Fatalf("got %v, %v; want gzip under a tag of its own", zipped.Header(), err)
 	}
 	if got, err := io.ReadAll(z); err != nil || string(got) != script {
 		t.Errorf("got %d bytes, %v; want the script", len(got), err)
@@ -90,12 +90,12 @@ func TestAPageThatWasNotBuilt(t *testing.T) {
 	resp := ask(Handler(), "/", "Accept", "text/html")
 	text := bodyOf(t, resp)
 	if _, err := fs.Stat(built, "dist/index.html"); err == nil {
-		if resp.StatusCode != 200 || !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") {
-			t.Errorf("got %d %v, want the page", resp.StatusCode, resp.Header)
+		if resp.Code != 200 || !strings.HasPrefix(resp.Header().Get("Content-Type"), "text/html") {
+			t.Errorf("got %d %v, want the page", resp.Code, resp.Header())
 		}
 		return
 	}
-	if resp.StatusCode != 404 || !strings.Contains(text, "Run scripts/web.sh") {
-		t.Errorf("got %d %q, want 404 that says what to run", resp.StatusCode, text)
+	if resp.Code != 404 || !strings.Contains(text, "Run scripts/web.sh") {
+		t.Errorf("got %d %q, want 404 that says what to run", resp.Code, text)
 	}
 }

@@ -61,6 +61,7 @@ stage format check_format
 stage page scripts/web.sh test
 stage compile go build ./...
 stage vet go vet ./...
+stage lint make --no-print-directory lint
 stage "plain build" build_untagged
 # The time-outs are for tests that hang: a busy machine makes them slow, never red.
 stage rooms run_tests rooms -timeout=40m

@@ -230,7 +230,9 @@ func (v *viewer) run() {
 		v.log.Warn("pictures for browsers are cut with the priority of judging", "err", err)
 	}
 	worker, missing := imaging.NewWorker(v.limits)
-	defer worker.Close()
+	if missing == nil {
+		defer worker.Close()
+	}
 	var held shown
 	defer func() { held.drop(0, 0) }()
 	idle := time.NewTimer(heldFor)

@@ -317,6 +317,11 @@ func (t *tx) take(r *row, theirs inspection.Result) error {
 			return err
 		}
 	}
+	return t.takeDispositions(r, theirs, places)
+}
+
+// takeDispositions adds another node's dispositions. places are those of its judgements among the ones here.
+func (t *tx) takeDispositions(r *row, theirs inspection.Result, places []int) error {
 	own := len(r.Dispositions)
 	for _, d := range theirs.Dispositions {
 		if (d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall) && d.Judgement >= 0 && d.Judgement < len(places) {

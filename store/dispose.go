@@ -201,6 +201,7 @@ func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 		if !slices.ContainsFunc(r.Dispositions, func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID }) {
 			return fmt.Errorf("%w: word %q cannot be withdrawn: nobody said it of this result", inspection.ErrInvalid, d.Of)
 		}
+	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad: // they refer to nothing
 	}
 	return nil
 }

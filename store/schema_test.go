@@ -27,13 +27,7 @@ func openOn(t *testing.T, db postgres.Config) *Store {
 // column returns the one column of a query's rows.
 func column(t *testing.T, q querier, query string) (values []string) {
 	t.Helper()
-	rows, err := q.QueryContext(t.Context(), query)
-	if err == nil {
-		err = each(rows, func() error {
-			values = append(values, "")
-			return rows.Scan(&values[len(values)-1])
-		})
-	}
+	values, err := readAll(t.Context(), q, scanValue[string], query)
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}

@@ -125,6 +125,7 @@ func Incomplete(data []byte) string {
 		if !hasPNGEnd(data) {
 			return "the PNG has no end chunk (IEND)"
 		}
+	case Unknown, BMP, TIFF, PNM: // they have no end mark
 	}
 	return ""
 }

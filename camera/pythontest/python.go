@@ -17,7 +17,7 @@ import (
 // Command is a run of Python, in which the client can be imported as it stands in the checkout. args are Python's own.
 func Command(ctx context.Context, t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
-	cmd := exec.CommandContext(ctx, python(t), args...)
+	cmd := exec.CommandContext(ctx, python(ctx, t), args...)
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+Source(), "PYTHONDONTWRITEBYTECODE=1")
 	return cmd
 }
@@ -32,7 +32,7 @@ func root() string {
 
 // python returns the Python of a virtual environment into which the client was installed, made once and kept in .tools. The
 // test is skipped where there is no Python, or where none can be had because this machine is offline; not so in CI.
-func python(t testing.TB) string {
+func python(ctx context.Context, t testing.TB) string {
 	t.Helper()
 	system, err := exec.LookPath("python3")
 	if err != nil {
@@ -42,7 +42,7 @@ func python(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	version, err := run(t, system, "--version")
+	version, err := run(ctx, t, system, "--version")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,14 +62,14 @@ func python(t testing.TB) string {
 	}
 	defer func() { _ = os.RemoveAll(fresh) }()
 	t.Log("installing the Python client into .tools/camera-client, once: about 15 seconds")
-	if _, err := run(t, system, "-m", "venv", fresh); err != nil { // on Debian this needs the package python3-venv
+	if _, err := run(ctx, t, system, "-m", "venv", fresh); err != nil { // on Debian this needs the package python3-venv
 		t.Fatal(err)
 	}
 	source := filepath.Join(fresh, "source") // pip builds inside the folder that it is given
 	if err := os.CopyFS(source, os.DirFS(Source())); err != nil {
 		t.Fatal(err)
 	}
-	said, err := run(t, filepath.Join(fresh, "bin", "python"), "-m", "pip", "install", "--prefer-binary", source)
+	said, err := run(ctx, t, filepath.Join(fresh, "bin", "python"), "-m", "pip", "install", "--prefer-binary", source)
 	if err != nil && strings.Contains(said, "connection broken by") {
 		skip(t, "PyPI cannot be reached: the Python client is not tested\n"+said)
 	}
@@ -93,9 +93,9 @@ func skip(t testing.TB, why string) {
 }
 
 // run runs a program to its end and returns what it printed.
-func run(t testing.TB, name string, args ...string) (string, error) {
+func run(ctx context.Context, t testing.TB, name string, args ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 8*time.Minute) // the installation serves later tests too
 	defer cancel()
 	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
 	if err != nil {

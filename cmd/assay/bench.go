@@ -27,18 +27,7 @@ func (a *app) benchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench [folder]",
 		Short: "Load a node with simulated frames, and show frames a second and the time to the verdict",
-		Long: "Load a node with simulated frames from memory, and show frames a second and the time to the verdict. Without --rate\n" +
-			"each stream sends as fast as the node gives credits, which finds the highest rate; frames have an hour then, unless\n" +
-			"--budget says less: refusing those that are late would cost the node more than judging them. With --rate frames are due at fixed\n" +
-			"times, all streams together, and the time counts from when a frame was due, also if the node was behind.\n\n" +
-			"With --sweep the highest rate is found first, then shares of it are sent by timetables, --seconds each, and shown as\n" +
-			"latency against load; --plot writes that as a page that needs nothing but itself.\n\n" +
-			"--pattern says when the frames of --sweep or --rate are due:\n" +
-			"  poisson   each at random (of --sweep, where nothing is said)\n" +
-			"  cameras   each camera with a period, and a phase of its own\n" +
-			"  together  all cameras triggered at once, with one period\n" +
-			"  bursts    as many frames at once as there are --streams, the bursts at random\n\n" +
-			"Exit status: 0 every frame was judged by the model and recorded, 3 not so, 1 an error, 2 wrong usage.",
+		Long:  benchHelp,
 		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
 			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-pictures/",
 		Args: args(0, 1, "at most one"),
@@ -83,6 +72,19 @@ func (a *app) benchCommand() *cobra.Command {
 	f.Uint64Var(&sweep.seed, "seed", 1, "seed of the timetables: the same one offers the same load again")
 	return cmd
 }
+
+const benchHelp = "Load a node with simulated frames from memory, and show frames a second and the time to the verdict. Without --rate\n" +
+	"each stream sends as fast as the node gives credits, which finds the highest rate; frames have an hour then, unless\n" +
+	"--budget says less: refusing those that are late would cost the node more than judging them. With --rate frames are due at fixed\n" +
+	"times, all streams together, and the time counts from when a frame was due, also if the node was behind.\n\n" +
+	"With --sweep the highest rate is found first, then shares of it are sent by timetables, --seconds each, and shown as\n" +
+	"latency against load; --plot writes that as a page that needs nothing but itself.\n\n" +
+	"--pattern says when the frames of --sweep or --rate are due:\n" +
+	"  poisson   each at random (of --sweep, where nothing is said)\n" +
+	"  cameras   each camera with a period, and a phase of its own\n" +
+	"  together  all cameras triggered at once, with one period\n" +
+	"  bursts    as many frames at once as there are --streams, the bursts at random\n\n" +
+	"Exit status: 0 every frame was judged by the model and recorded, 3 not so, 1 an error, 2 wrong usage."
 
 // pictures reads at most n shots into memory.
 func pictures(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {

@@ -290,11 +290,6 @@ func (t *tally) verdict() error {
 	return nil
 }
 
-// calledList writes called defects in short: "2 open, 1 short".
-func calledList(defects []inspection.Defect) string {
-	return countNames(classes(defects))
-}
-
 func classes(defects []inspection.Defect) []string {
 	names := make([]string, len(defects))
 	for i, d := range defects {

@@ -168,7 +168,7 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 	if err := rows.header(); err != nil {
 		return nil, err
 	}
-	killAt, killed := source.Len()/boardsAtOnce/3, -1
+	killAt := source.Len() / boardsAtOnce / 3
 	for trigger := 0; ; trigger++ {
 		next := time.After(triggerEvery)
 		shots, err := take(ctx, source, boardsAtOnce)
@@ -186,12 +186,7 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 			tickets = append(tickets, t)
 		}
 		if trigger == killAt {
-			if killed, err = nodes.holder(ctx); err != nil {
-				return nil, err
-			}
-			nodes[killed].kill()
-			fmt.Fprintf(a.out, "%s holds the camera's stream and has not answered yet: SIGKILL. It is started again.\n", clusterNode(killed))
-			if err := nodes[killed].again(); err != nil {
+			if err := a.killHolder(ctx, nodes); err != nil {
 				return nil, err
 			}
 		}
@@ -217,6 +212,17 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// killHolder kills the node that holds the camera's stream, and starts it again.
+func (a *app) killHolder(ctx context.Context, nodes childNodes) error {
+	killed, err := nodes.holder(ctx)
+	if err != nil {
+		return err
+	}
+	nodes[killed].kill()
+	fmt.Fprintf(a.out, "%s holds the camera's stream and has not answered yet: SIGKILL. It is started again.\n", clusterNode(killed))
+	return nodes[killed].again()
 }
 
 // take draws the next n boards, fewer at the end.

@@ -191,7 +191,8 @@ func (a *app) tellDemoParts(ctx context.Context, addr string, secret []byte) err
 	}
 	receiving, stop := context.WithCancel(ctx)
 	ended := make(chan error, 1)
-	go func() {
+	var receiver sync.WaitGroup
+	receiver.Go(func() {
 		ended <- receive(receiving, lis, [][]byte{secret}, func(id string, p *assayv1.Part) error {
 			mu.Lock()
 			defer mu.Unlock()
@@ -202,11 +203,9 @@ func (a *app) tellDemoParts(ctx context.Context, addr string, secret []byte) err
 			fmt.Fprint(a.out, "  ")
 			return a.received(id, p)
 		})
-	}()
-	defer func() {
-		stop()
-		<-ended
-	}()
+	})
+	defer receiver.Wait()
+	defer stop()
 	select {
 	case <-all:
 		mu.Lock()
@@ -216,7 +215,6 @@ func (a *app) tellDemoParts(ctx context.Context, addr string, secret []byte) err
 	case <-time.After(demoPatience):
 		return fmt.Errorf("after %v the receiver has not heard how each part ended", demoPatience)
 	case err := <-ended:
-		ended <- err
 		return errors.Join(errors.New("the receiver ended"), err)
 	case <-ctx.Done():
 		return ctx.Err()

@@ -97,6 +97,7 @@ func (a *app) saveFrame(ctx context.Context, client assayv1.ResultServiceClient,
 	}
 	file, write := filepath.Join(dir, id+".png"), func(w io.Writer) error { _, err := w.Write(im.Data.Bytes()); return err }
 	switch im.Format {
+	case inspection.FormatPNG, inspection.FormatUnknown: // written as it came
 	case inspection.FormatJPEG:
 		file = filepath.Join(dir, id+".jpg")
 	case inspection.FormatRaw:

@@ -26,19 +26,9 @@ func (a *app) resultsCommand() *cobra.Command {
 	var all, watch, ascending bool
 	var cursor, heatmap, drawn, falseCalls string
 	cmd := &cobra.Command{
-		Use:   "results [id]",
-		Short: "Show recorded results: the newest, one by its id, or new ones as they come (--watch)",
-		Long: "Show recorded results: the newest, one by its id, or new ones as they come (--watch). Simulated frames are left out\n" +
-			"unless --simulated says otherwise.\n\n" +
-			"With --json each result is a line; where --limit left some out, the last line is {\"next_cursor\": \"...\"}: give it to\n" +
-			"--cursor, with the same filter, for the page after. Lines of --watch are {\"result\": ..., \"cursor\": \"...\"}: keep the\n" +
-			"last cursor, and a watch that gives it to --cursor goes on there; --cursor 0 begins with the first result.\n\n" +
-			"--picture FILE draws one result's frame: what was called in red (FAIL) or amber (REVIEW) with its number, class and score,\n" +
-			"what was not in thin grey, masks and a heatmap laid over it.\n\n" +
-			"--false-calls FOLDER writes the frames that were called and that people found good, all that match: they are the best to\n" +
-			"learn from ('assayd teach --add').\n\n" +
-			"In a cluster any node shows the results of all nodes.\n\n" +
-			"Exit status: 0 the node answered, 3 results of other nodes are missing, 1 an error, 2 wrong usage.",
+		Use:     "results [id]",
+		Short:   "Show recorded results: the newest, one by its id, or new ones as they come (--watch)",
+		Long:    resultsHelp,
 		Example: "  assay results --verdict FAIL,REVIEW --since 2h\n  assay results 208f21b5ff2d93c47320dc96cf64a647\n  assay results 208f21b5ff2d93c47320dc96cf64a647 --picture seen.png\n  assay results --lot LOT-7 --all --json\n  assay results --watch --json --cursor 0",
 		Args:    args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -89,6 +79,18 @@ func (a *app) resultsCommand() *cobra.Command {
 	cmd.Flags().StringVar(&heatmap, "heatmap", "", "write the heatmap of the result with this id to a file, as PNG")
 	return cmd
 }
+
+const resultsHelp = "Show recorded results: the newest, one by its id, or new ones as they come (--watch). Simulated frames are left out\n" +
+	"unless --simulated says otherwise.\n\n" +
+	"With --json each result is a line; where --limit left some out, the last line is {\"next_cursor\": \"...\"}: give it to\n" +
+	"--cursor, with the same filter, for the page after. Lines of --watch are {\"result\": ..., \"cursor\": \"...\"}: keep the\n" +
+	"last cursor, and a watch that gives it to --cursor goes on there; --cursor 0 begins with the first result.\n\n" +
+	"--picture FILE draws one result's frame: what was called in red (FAIL) or amber (REVIEW) with its number, class and score,\n" +
+	"what was not in thin grey, masks and a heatmap laid over it.\n\n" +
+	"--false-calls FOLDER writes the frames that were called and that people found good, all that match: they are the best to\n" +
+	"learn from ('assayd teach --add').\n\n" +
+	"In a cluster any node shows the results of all nodes.\n\n" +
+	"Exit status: 0 the node answered, 3 results of other nodes are missing, 1 an error, 2 wrong usage."
 
 // receivedFormat is how tables show a time.
 const receivedFormat = "01-02 15:04:05.000"

@@ -103,17 +103,9 @@ func (a *app) streamCommand() *cobra.Command {
 	var simulated, quiet bool
 	limits := camera.DefaultStream()
 	cmd := &cobra.Command{
-		Use:   "stream [folder | picture ...]",
-		Short: "Send pictures to a node as a camera does, and show each verdict",
-		Long: "Send pictures to a node as a camera does: a folder (with frames.csv for serial, view, lot, ... if there is one), single\n" +
-			"files, a folder that another program writes into (--watch), a film (--video) or rendered boards (--boards). Each frame is\n" +
-			"kept and sent again, to any of the nodes, until one has it on disk.\n\n" +
-			"JPEG, PNG, BMP, TIFF, PGM and PPM are read, whatever a file is called. Pictures of more than 8 bits need --levels.\n\n" +
-			"What has been recorded before has time: it waits for its verdict as long as that takes. With --watch and --rate, as at a\n" +
-			"line, the recipe's budget holds, and --budget for both.\n\n" +
-			"Lot, work order, product and recipe that neither flags nor frames.csv state are those of the station's job order ('assay job'), also\n" +
-			"when that changes while pictures are sent.\n\n" +
-			"Exit status: 0 every frame was judged by the model and recorded, 3 not so, 1 an error, 2 wrong usage.",
+		Use:     "stream [folder | picture ...]",
+		Short:   "Send pictures to a node as a camera does, and show each verdict",
+		Long:    streamHelp,
 		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch /var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if src.watch == "" && src.rate == 0 {
@@ -150,6 +142,17 @@ func (a *app) streamCommand() *cobra.Command {
 	f := cmd.Flags()
 	cam.register(f, "station-1")
 	f.Lookup("budget").Usage = "time from sending to verdict (0: with --watch and --rate the recipe's, else as long as it takes)"
+	sourceFlagsOfStream(cmd, &src)
+	f.StringVar(&policy, "policy", "block", "when too many frames are kept: block, drop-oldest, drop-newest")
+	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "frames kept until they are recorded, at most")
+	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "bytes of their images, at most")
+	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded apart from the line's")
+	f.BoolVarP(&quiet, "quiet", "q", false, "only the sum at the end")
+	return cmd
+}
+
+func sourceFlagsOfStream(cmd *cobra.Command, src *sourceFlags) {
+	f := cmd.Flags()
 	f.StringVar(&src.watch, "watch", "", "folder that another program writes pictures into; runs until interrupted")
 	f.StringVar(&src.film, "video", "", "film whose frames are sent")
 	f.IntVar(&src.boards, "boards", 0, "number of rendered boards to send")
@@ -168,13 +171,17 @@ func (a *app) streamCommand() *cobra.Command {
 	} {
 		f.StringVar(l.field, l.name, "", l.help+" of frames that state none")
 	}
-	f.StringVar(&policy, "policy", "block", "when too many frames are kept: block, drop-oldest, drop-newest")
-	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "frames kept until they are recorded, at most")
-	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "bytes of their images, at most")
-	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded apart from the line's")
-	f.BoolVarP(&quiet, "quiet", "q", false, "only the sum at the end")
-	return cmd
 }
+
+const streamHelp = "Send pictures to a node as a camera does: a folder (with frames.csv for serial, view, lot, ... if there is one), single\n" +
+	"files, a folder that another program writes into (--watch), a film (--video) or rendered boards (--boards). Each frame is\n" +
+	"kept and sent again, to any of the nodes, until one has it on disk.\n\n" +
+	"JPEG, PNG, BMP, TIFF, PGM and PPM are read, whatever a file is called. Pictures of more than 8 bits need --levels.\n\n" +
+	"What has been recorded before has time: it waits for its verdict as long as that takes. With --watch and --rate, as at a\n" +
+	"line, the recipe's budget holds, and --budget for both.\n\n" +
+	"Lot, work order, product and recipe that neither flags nor frames.csv state are those of the station's job order ('assay job'), also\n" +
+	"when that changes while pictures are sent.\n\n" +
+	"Exit status: 0 every frame was judged by the model and recorded, 3 not so, 1 an error, 2 wrong usage."
 
 // stamped marks the shots of a source before they are sent.
 type stamped struct {
@@ -213,7 +220,8 @@ func (a *app) stream(ctx context.Context, s *camera.Stream, src stamped, quiet b
 		bar = silent() // the rows tell how far it is
 	}
 	sum := newTally()
-	defer stillWaiting(s)()
+	stopNotices := stillWaiting(s)
+	defer stopNotices()
 	rows := a.outcomeGrid()
 	if !quiet && !a.json {
 		if err := rows.header(); err != nil {

@@ -24,29 +24,6 @@ func (a *app) usersCommand() *cobra.Command {
 		Args: args(0, 0, "add, list or remove"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	account := &assayv1.Account{}
-	add := &cobra.Command{
-		Use:     "add NAME",
-		Short:   "Add an account; the password is asked for, or read from standard input",
-		Example: "  assay users add anna --role reviewer --line L3",
-		Args:    args(1, 1, "the name by which he logs in"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			account.Name = args[0]
-			password, err := readPassword(cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
-			return a.withAccess(cmd, "add an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
-				_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: password})
-				if err == nil {
-					fmt.Fprintf(a.out, "%s may log in.\n", account.GetName())
-				}
-				return err
-			})
-		},
-	}
-	add.Flags().StringVar(&account.Role, "role", "", "what he may do: monitor, viewer, reviewer, engineer or admin (required)")
-	add.Flags().StringSliceVar(&account.Lines, "line", nil, "lines that he has to do with (default: all)")
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "Show who may log in",
@@ -75,8 +52,35 @@ func (a *app) usersCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.AddCommand(add, list, remove)
+	cmd.AddCommand(a.addUserCommand(), list, remove)
 	return cmd
+}
+
+func (a *app) addUserCommand() *cobra.Command {
+	account := &assayv1.Account{}
+	add := &cobra.Command{
+		Use:     "add NAME",
+		Short:   "Add an account; the password is asked for, or read from standard input",
+		Example: "  assay users add anna --role reviewer --line L3",
+		Args:    args(1, 1, "the name by which he logs in"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			account.Name = args[0]
+			password, err := readPassword(cmd.InOrStdin())
+			if err != nil {
+				return err
+			}
+			return a.withAccess(cmd, "add an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
+				_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: password})
+				if err == nil {
+					fmt.Fprintf(a.out, "%s may log in.\n", account.GetName())
+				}
+				return err
+			})
+		},
+	}
+	add.Flags().StringVar(&account.Role, "role", "", "what he may do: monitor, viewer, reviewer, engineer or admin (required)")
+	add.Flags().StringSliceVar(&account.Lines, "line", nil, "lines that he has to do with (default: all)")
+	return add
 }
 
 func (a *app) listAccounts(accounts []*assayv1.Account) error {

@@ -56,6 +56,7 @@ func objectOf(r inspection.Result, d inspection.Disposition) string {
 				return string(w.Kind) + ", " + objectOf(r, w)
 			}
 		}
+	case inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:
 	}
 	return "the frame"
 }

@@ -52,9 +52,9 @@ func TestDiffers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer template.Close()
+			t.Cleanup(func() { template.Close() })
 			p := NewPicture()
-			defer p.Close()
+			t.Cleanup(func() { p.Close() })
 			if err := w.Decode(inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)}, colour, p); err != nil {
 				t.Fatal(err)
 			}

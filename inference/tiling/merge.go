@@ -169,14 +169,7 @@ func (g Grid) mergeClass(all []sighting, pairs *int) ([]inspection.Candidate, er
 		}
 	}
 	for i, s := range all { // partial views go to the whole
-		whole, most := -1, 0.0
-		for _, j := range near[i] {
-			if w := all[j]; s.cut != 0 && w.cut == 0 && !gone[j] && partOf(s, w) {
-				if like := overUnion(inBoth(s, w)); like > most || like == most && j < whole {
-					whole, most = j, like
-				}
-			}
-		}
+		whole := wholeOf(s, all, near[i], gone)
 		if whole >= 0 {
 			gone[i], known[place{whole, s.in}] = true, true
 			score[whole] = max(score[whole], s.Score)
@@ -186,6 +179,19 @@ func (g Grid) mergeClass(all []sighting, pairs *int) ([]inspection.Candidate, er
 	groups := joinSeams(all, near, gone, known)
 	dropSpecks(all, gone, score, groups)
 	return g.unite(all, gone, score, groups), nil
+}
+
+// wholeOf returns the whole sighting among near of which s is most likely a partial view, or -1.
+func wholeOf(s sighting, all []sighting, near []int, gone []bool) int {
+	whole, most := -1, 0.0
+	for _, j := range near {
+		if w := all[j]; s.cut != 0 && w.cut == 0 && !gone[j] && partOf(s, w) {
+			if like := overUnion(inBoth(s, w)); like > most || like == most && j < whole {
+				whole, most = j, like
+			}
+		}
+	}
+	return whole
 }
 
 // partOf reports whether a cut sighting is a partial view of a whole one: half of it or more lies there, and none of it

@@ -39,6 +39,11 @@ func dropSpecks(all []sighting, gone []bool, score []float64, groups groups) {
 			}
 		}
 	}
+	dropWide(all, gone, score)
+}
+
+// dropWide drops the wide sightings of a tile in which a part of a region is left. That part takes their score.
+func dropWide(all []sighting, gone []bool, score []float64) {
 	found := map[image.Rectangle]int{} // by tile, its surest part of a region
 	for i, s := range all {
 		if _, ok := found[s.tile]; !ok && !gone[i] && s.least > 0 {

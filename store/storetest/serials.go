@@ -152,6 +152,11 @@ func wordsOnParts(t *testing.T, s Store) {
 			t.Errorf("%+v: got %v, want ErrInvalid", d, err)
 		}
 	}
+	checkNoDispositionOfAGap(t, s, good)
+}
+
+func checkNoDispositionOfAGap(t *testing.T, s Store, good inspection.Disposition) {
+	t.Helper()
 	gap := Key(8_000_000)
 	commit(t, s, inspection.Entry{Key: gap, Drop: &inspection.Drop{Key: gap, First: gap.Seq, Last: gap.Seq, Reason: "QUEUE_FULL", Serial: "LOST"}})
 	if _, err := s.DisposePart(t.Context(), gap.ID(), good); !errors.Is(err, inspection.ErrRefused) {

@@ -75,8 +75,11 @@ func (c *canvas) tint(f Found, width, height, enlarged int) error {
 		return nil
 	}
 	bits, err := f.Mask.Decode()
-	if err != nil || f.Mask.Width != width || f.Mask.Height != height {
-		return fmt.Errorf("the mask of %s, %d x %d px, is none of a frame of %d x %d px: %v", f.Text, f.Mask.Width, f.Mask.Height, width, height, err)
+	if err != nil {
+		return fmt.Errorf("the mask of %s: %w", f.Text, err)
+	}
+	if f.Mask.Width != width || f.Mask.Height != height {
+		return fmt.Errorf("the mask of %s, %d x %d px, is none of a frame of %d x %d px", f.Text, f.Mask.Width, f.Mask.Height, width, height)
 	}
 	for y := range c.Rect.Dy() {
 		for x := range c.Rect.Dx() {

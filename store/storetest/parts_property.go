@@ -1,0 +1,118 @@
+package storetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// partsAgree: whatever happens in whatever order, and whenever a serial is read, each part is what its frames make of it, each frame is in one part, one run of a
+// serial at a station counts, and a list under any filter holds what passes it.
+func partsAgree(t *testing.T, s Store) {
+	round := 0
+	rapid.Check(t, func(rt *rapid.T) {
+		round++
+		lot := fmt.Sprintf("agree-%d", round)
+		keys := recordRandomLot(t.Context(), rt, s, lot)
+		parts := allParts(rt, s, inspection.PartQuery{Lot: lot, Limit: rapid.IntRange(1, 4).Draw(rt, "page")})
+		of, counts := map[inspection.ResultID]int{}, map[string]int{}
+		for _, p := range parts {
+			checkFramesOfPart(t.Context(), rt, s, p, of)
+			if !p.Replaced && p.Serial != "" {
+				counts[p.Station+p.Serial]++
+				if got, err := s.LatestRun(t.Context(), p.Line, p.Station, p.Serial); err != nil || got.ID != p.ID {
+					rt.Fatalf("the latest run is %s, %v; want %s, which none replaced", got.ID, err, p.ID)
+				}
+			}
+		}
+		for who, n := range counts {
+			if n != 1 {
+				rt.Fatalf("%d runs of %s count, want one", n, who)
+			}
+		}
+		for _, k := range keys {
+			if of[k.ID()] != 1 {
+				rt.Fatalf("frame %s is in %d parts, want one", k, of[k.ID()])
+			}
+		}
+		checkPartFilter(rt, s, lot, parts)
+	})
+}
+
+// recordRandomLot records frames, late evidence and late serials, and returns the keys of the frames.
+func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []inspection.FrameKey {
+	var keys []inspection.FrameKey
+	for range rapid.IntRange(1, 10).Draw(rt, "steps") {
+		if len(keys) > 0 && rapid.IntRange(0, 3).Draw(rt, "evidence") == 0 {
+			j := Judgement(rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail}).Draw(rt, "late"))
+			j.Role = inspection.RoleLate
+			if err := s.Append(ctx, rapid.SampledFrom(keys).Draw(rt, "key"), j); err != nil {
+				rt.Fatal(err)
+			}
+			continue
+		}
+		e := of(shot{
+			station: rapid.SampledFrom([]string{"S1", "S2"}).Draw(rt, "station"), serial: lot + rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "serial"),
+			run: rapid.SampledFrom([]string{"", "", lot + "1", lot + "2"}).Draw(rt, "run"), view: rapid.SampledFrom([]string{"top", "bottom"}).Draw(rt, "view"),
+			second: rapid.IntRange(0, 70).Draw(rt, "second"), views: rapid.SampledFrom([][]string{nil, {"top", "bottom"}}).Draw(rt, "views"),
+			verdict: rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Pass, inspection.Review, inspection.Fail}).Draw(rt, "verdict"),
+		})
+		e.Frame.Lot = lot
+		keys = append(keys, e.Key)
+		serial, unread := e.Frame.Serial, rapid.IntRange(0, 2).Draw(rt, "unread") == 0
+		if unread {
+			e.Frame.Serial = ""
+		}
+		if err := s.Commit(ctx, []inspection.Entry{e}); err != nil {
+			rt.Fatal(err)
+		}
+		if unread && rapid.IntRange(0, 3).Draw(rt, "read later") > 0 {
+			key := rapid.SampledFrom(keys).Draw(rt, "of")
+			if p, err := s.SetSerial(ctx, key.ID(), serial); err == nil && p.Serial != serial || err != nil && !errors.Is(err, inspection.ErrExists) {
+				rt.Fatalf("the serial of %s is %s: got %+v, %v", key, serial, p, err)
+			}
+		}
+	}
+	return keys
+}
+
+// checkFramesOfPart holds a part against its frames, and counts each frame in of.
+func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.Part, of map[inspection.ResultID]int) {
+	var verdicts []inspection.Verdict
+	for _, v := range p.Views {
+		for _, id := range v.Results {
+			of[id]++
+			r, err := s.Get(ctx, id)
+			if err != nil || r.Frame.View != v.View || r.Frame.Serial != p.Serial || r.Frame.Key.Station != p.Station || r.Frame.RunID != "" && r.Frame.RunID != p.RunID {
+				rt.Fatalf("frame %s of part %+v is %+v, %v", id, p, r.Frame, err)
+			}
+			verdicts = append(verdicts, r.Effective.Verdict)
+		}
+	}
+	if !p.Complete {
+		verdicts = append(verdicts, inspection.Undetermined)
+	}
+	if want := inspection.MostCareful(verdicts...); p.Verdict != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
+		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
+	}
+}
+
+// checkPartFilter holds a random filter against all parts of a lot.
+func checkPartFilter(rt *rapid.T, s Store, lot string, parts []inspection.Part) {
+	q := inspection.PartQuery{
+		Lot: lot, Station: rapid.SampledFrom([]string{"", "S1"}).Draw(rt, "of station"), Serial: rapid.SampledFrom([]string{"", lot + "A"}).Draw(rt, "of serial"),
+		Verdicts: rapid.SampledFrom([][]inspection.Verdict{nil, {inspection.Pass}, {inspection.Fail, inspection.Review}}).Draw(rt, "of verdicts"), Limit: 2,
+	}
+	want := slices.DeleteFunc(slices.Clone(parts), func(p inspection.Part) bool {
+		return q.Station != "" && p.Station != q.Station || q.Serial != "" && p.Serial != q.Serial || q.Verdicts != nil && !slices.Contains(q.Verdicts, p.Verdict)
+	})
+	if got := allParts(rt, s, q); !slices.EqualFunc(got, want, func(a, b inspection.Part) bool { return a.ID == b.ID }) {
+		rt.Fatalf("%+v: got %d parts, want %d", q, len(got), len(want))
+	}
+}
