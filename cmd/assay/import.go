@@ -33,7 +33,8 @@ func (a *app) importCommand() *cobra.Command {
 			"OUT/NAME/VERSION, VERSION being the next free number. Nothing is run, and no node is needed. Each value of the manifest\n" +
 			"says where it comes from: known from the file, assumed because it is usual for the family, or UNKNOWN. As long as anything\n" +
 			"is UNKNOWN the manifest is refused.\n\n" +
-			"Refused are graphs with data in other files, with operators that ONNX Runtime does not have, for a newer ONNX Runtime,\n" +
+			"Weights in file.onnx.data beside the graph, as PyTorch exports them, are merged into it.\n" +
+			"Refused are graphs with data in any other files, with operators that ONNX Runtime does not have, for a newer ONNX Runtime,\n" +
 			"above 1 GiB, or without a picture input.\n\n" +
 			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 something is left to state.",
 		Example: "  assay models import best.onnx --name scratch-net\n  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
@@ -123,6 +124,9 @@ func readGraph(file string) ([]byte, *onnx.Model, error) {
 	var graph []byte
 	if err == nil {
 		graph, err = os.ReadFile(file)
+	}
+	if err == nil {
+		graph, err = inlineWeights(file, graph)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("import %s: %w", file, err)

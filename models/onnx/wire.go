@@ -15,6 +15,7 @@ type field struct {
 	value  uint64
 	body   []byte
 	isBody bool
+	raw    []byte // the whole field as it was encoded, with its key
 }
 
 // Wire types of protobuf.
@@ -37,7 +38,7 @@ func each(b []byte, f func(field) error) error {
 		if !ok {
 			return errDamaged
 		}
-		b = rest
+		fd.raw, b = b[:len(b)-len(rest)], rest
 		if err := f(fd); err != nil {
 			return err
 		}

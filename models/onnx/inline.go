@@ -1,0 +1,148 @@
+package onnx
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// message is a type of onnx.proto that can hold tensors.
+type message int
+
+const (
+	modelProto message = iota
+	trainingProto
+	functionProto
+	graphProto
+	nodeProto
+	attributeProto
+	sparseProto
+	tensorProto
+)
+
+// children lists, by number, the fields of each message that lead to tensors.
+var children = map[message]map[uint64]message{
+	modelProto:     {7: graphProto, 20: trainingProto, 25: functionProto},
+	trainingProto:  {1: graphProto, 2: graphProto},
+	functionProto:  {7: nodeProto, 11: attributeProto},
+	graphProto:     {1: nodeProto, 5: tensorProto, 15: sparseProto},
+	nodeProto:      {5: attributeProto},
+	attributeProto: {5: tensorProto, 10: tensorProto, 6: graphProto, 11: graphProto, 22: sparseProto, 23: sparseProto},
+	sparseProto:    {1: tensorProto, 2: tensorProto},
+}
+
+// Inline returns the ONNX file with its external tensors copied in from data. All of them must name one location, for
+// which data stands: Inline opens no file. limit is how many bytes may be copied. Errors wrap inspection.ErrInvalid, or
+// are those of data.
+func Inline(file []byte, data *io.SectionReader, limit int64) ([]byte, error) {
+	if _, err := Read(file); err != nil { // bounds the depth of the recursion
+		return nil, err
+	}
+	in := inliner{data: data, left: limit}
+	out, err := in.message(modelProto, file)
+	if err == nil && in.end < data.Size() {
+		// Exporters write nothing after the last tensor. The weights of another network would load and judge wrongly.
+		return nil, fmt.Errorf("%w: the data file has %d bytes, and the graph's tensors end at %d: %s",
+			inspection.ErrInvalid, data.Size(), in.end, sameExport)
+	}
+	return out, err
+}
+
+const sameExport = "copy both files of one export again"
+
+type inliner struct {
+	data     *io.SectionReader
+	left     int64  // bytes that may still be copied
+	end      int64  // of the last tensor in data
+	location string // that the tensors so far named
+}
+
+func (in *inliner) message(kind message, b []byte) (out []byte, err error) {
+	if kind == tensorProto {
+		return in.tensor(b)
+	}
+	err = each(b, func(f field) error {
+		child, ok := children[kind][f.number]
+		if !ok || !f.isBody {
+			out = append(out, f.raw...)
+			return nil
+		}
+		body, err := in.message(child, f.body)
+		out = appendBody(out, f.number, body)
+		return err
+	})
+	return out, err
+}
+
+func (in *inliner) tensor(b []byte) ([]byte, error) {
+	const rawData, externalData, dataLocation = 9, 13, 14
+	var out []byte
+	external, entries := false, map[string]string{}
+	err := each(b, func(f field) (err error) {
+		switch f.number {
+		case externalData:
+			var kv [2]string
+			err = each(f.body, func(f field) error {
+				if f.number == 1 || f.number == 2 {
+					kv[f.number-1] = string(f.body)
+				}
+				return nil
+			})
+			entries[kv[0]] = kv[1]
+		case dataLocation:
+			external = f.value != 0
+		default:
+			out = append(out, f.raw...)
+		}
+		return err
+	})
+	if err != nil || !external {
+		return b, err
+	}
+	offset, length, err := in.reserve(entries)
+	if err != nil {
+		return nil, err
+	}
+	out = binary.AppendUvarint(append(out, rawData<<3|wireBody), uint64(length))
+	header := len(out)
+	out = append(out, make([]byte, length)...)
+	if _, err := io.ReadFull(io.NewSectionReader(in.data, offset, length), out[header:]); err != nil {
+		return nil, fmt.Errorf("read the data file: %w", err)
+	}
+	return out, nil
+}
+
+// reserve checks where a tensor lies in the data, and counts it against the limit.
+func (in *inliner) reserve(entries map[string]string) (offset, length int64, err error) {
+	number := func(key string, unstated int64) int64 {
+		if entries[key] == "" {
+			return unstated
+		}
+		n, err := strconv.ParseInt(entries[key], 10, 64)
+		if err != nil {
+			return -1
+		}
+		return n
+	}
+	location, size := entries["location"], in.data.Size()
+	offset = number("offset", 0)
+	length = number("length", max(size-offset, 0))
+	switch {
+	case location == "" || offset < 0 || length < 0:
+		return 0, 0, errDamaged
+	case in.location != "" && location != in.location:
+		return 0, 0, fmt.Errorf("%w: tensors lie in several files, such as %.60q and %.60q: save the graph as one file",
+			inspection.ErrInvalid, in.location, location)
+	case length > size-offset:
+		return 0, 0, fmt.Errorf("%w: the data file has %d bytes, too few for a tensor of %d at offset %d: %s",
+			inspection.ErrInvalid, size, length, offset, sameExport)
+	case length > in.left:
+		return 0, 0, fmt.Errorf("%w: the graph is too large with its weights: export it in int8, or a smaller network",
+			inspection.ErrInvalid)
+	}
+	in.location, in.left, in.end = location, in.left-length, max(in.end, offset+length)
+	return offset, length, nil
+}
