@@ -20,10 +20,10 @@ const (
 	scratchGrey = 165
 )
 
-// mark draws up to most marks into a scanned picture, clear of the boxes of its defects. Half of all boards stay clean.
-func mark(picture *image.Gray, defects []Defect, seed uint64, most int) []Mark {
-	r := newRandom(seed, streamMarks)
-	if most == 0 || r.chance(50) {
+// mark draws the Spec's marks into a scanned picture, clear of the boxes of its defects.
+func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
+	r := newRandom(s.Seed, streamMarks)
+	if s.Marks == 0 || !s.exactMarks && r.chance(50) {
 		return nil
 	}
 	var marks []Mark
@@ -31,7 +31,10 @@ func mark(picture *image.Gray, defects []Defect, seed uint64, most int) []Mark {
 	for _, d := range defects {
 		taken = append(taken, d.Box)
 	}
-	want := r.between(1, most)
+	want := s.Marks
+	if !s.exactMarks {
+		want = r.between(1, s.Marks)
+	}
 	for range tries {
 		if len(marks) == want {
 			break
@@ -50,7 +53,7 @@ func mark(picture *image.Gray, defects []Defect, seed uint64, most int) []Mark {
 		if !ok {
 			continue
 		}
-		m.draw(picture, stroke, seed)
+		m.draw(picture, stroke, s.Seed)
 		m.Box = box
 		marks, taken = append(marks, m), append(taken, box)
 	}

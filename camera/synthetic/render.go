@@ -25,6 +25,8 @@ type Spec struct {
 	// Marks is how many harmless marks, dust and scratches, a board has at most, 0 to 100. The seed chooses how many, and leaves half
 	// of the boards without.
 	Marks int
+
+	exactMarks bool // the seed does not choose how many
 }
 
 // Default is a 640x640 board, 3 to 12 defects, shifted by up to 2 px, with edges as ragged as those of real boards.
@@ -98,7 +100,7 @@ func Render(s Spec) (Pair, error) {
 	for i, class := range classes {
 		pair.Defects = append(pair.Defects, Defect{Class: class, Box: b.taken[i].Add(shift).Intersect(b.picture)})
 	}
-	pair.Marks = mark(pair.Test, pair.Defects, s.Seed, s.Marks)
+	pair.Marks = mark(pair.Test, pair.Defects, s)
 	return pair, nil
 }
 

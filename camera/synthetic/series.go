@@ -53,7 +53,12 @@ type SeriesConfig struct {
 	GoodPercent int
 	// Spec is how each board is drawn. Its seeds are set by the series and must be zero.
 	Spec Spec
+	// Schedule, if not empty, replaces GoodPercent and the Spec's Defects and Marks: board i has entry i modulo its length.
+	Schedule []Flaws
 }
+
+// Flaws is how many defects and harmless marks a board has, within the limits of Spec. The zero value is a clean board.
+type Flaws struct{ Defects, Marks int }
 
 // DefaultSeries is four products of a set, a quarter of the boards good, drawn as Default says.
 func DefaultSeries(set Set) SeriesConfig {
@@ -106,6 +111,10 @@ func (s *Series) Board(i int) (Board, error) {
 	spec.Product, spec.Seed = c.Set.productSeed(product), c.Set.boardSeed(i)
 	if newRandom(spec.Seed, streamSet).chance(c.GoodPercent) {
 		spec.Defects = 0
+	}
+	if len(c.Schedule) > 0 {
+		flaws := c.Schedule[i%len(c.Schedule)]
+		spec.Defects, spec.Marks, spec.exactMarks = flaws.Defects, flaws.Marks, true
 	}
 	pair, err := Render(spec)
 	if err != nil {

@@ -36,9 +36,6 @@ const (
 // anything finds none of them.
 const demoFound = 0.8
 
-// demoMarks is how many harmless marks a board has at most: most of what an inspection calls is none, and somebody has to say so.
-const demoMarks = 3
-
 // demoIoU is the overlap above which a defect counts as found, as for the real data that the model was trained on.
 const demoIoU = 0.33
 
@@ -46,7 +43,7 @@ func (a *app) demoCommand() *cobra.Command {
 	var boards int
 	var stay float64
 	var dir string
-	var teach, cluster, mes bool
+	var teach, cluster, mes, faulty bool
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start a node, send it rendered boards, and show their verdicts beside the truth",
@@ -83,13 +80,14 @@ func (a *app) demoCommand() *cobra.Command {
 					boards = clusterBoards
 				}
 			}
-			return a.demo(cmd.Context(), demoRun{dir: dir, boards: boards, stay: stay}, run)
+			return a.demo(cmd.Context(), demoRun{dir: dir, boards: boards, stay: stay, faulty: faulty}, run)
 		},
 	}
 	cmd.Flags().BoolVar(&teach, "teach", false, "show what a model learns from 20 good pictures of another product, without any board")
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
 	cmd.Flags().BoolVar(&mes, "mes", false, "show which parts an MES lets go and stops, and that it is told of each, also when it was away")
-	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes")
+	cmd.Flags().BoolVar(&faulty, "faulty", false, "play a line on which most boards have many defects or dust, to practise reviewing")
+	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "faulty")
 	cmd.Flags().IntVar(&boards, "boards", 60, fmt.Sprintf("boards to send (with --cluster %d)", clusterBoards))
 	cmd.Flags().Float64Var(&stay, "stay", -1, "seconds to keep the node up afterwards (default: until Ctrl-C on a terminal, else 0)")
 	cmd.Flags().StringVar(&dir, "dir", "", "folder for the node's recipe and data, kept (default: a temporary one, removed)")
@@ -101,6 +99,7 @@ type demoRun struct {
 	dir    string // for the nodes' recipes and data
 	kept   bool   // dir stays
 	boards int
+	faulty bool    // most boards have defects
 	stay   float64 // seconds to keep the nodes up afterwards; negative: until Ctrl-C
 }
 
@@ -140,9 +139,7 @@ func (a *app) demo(ctx context.Context, d demoRun, run func(context.Context, dem
 
 // demoLine sends boards to one node.
 func (a *app) demoLine(ctx context.Context, d demoRun) error {
-	line := synthetic.DefaultSource(synthetic.SetDemo, d.boards)
-	line.Series.Spec.Marks = demoMarks
-	source, err := synthetic.NewSource(line)
+	source, err := synthetic.NewSource(demoSource(d))
 	if err != nil {
 		return fmt.Errorf("--boards: %w", err)
 	}

@@ -34,7 +34,7 @@ export async function startDemo(boards: number): Promise<Demo> {
   if (!existsSync('../bin/assay')) throw new Error('bin/assay is missing: run scripts/build.sh')
   const browser = await startBrowser()
   const dir = mkdtempSync(join(tmpdir(), 'assay-page-'))
-  const demo = spawn('../bin/assay', ['demo', '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { stdio: ['ignore', 'pipe', 'pipe'] })
+  const demo = spawn('../bin/assay', ['demo', '--faulty', '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { stdio: ['ignore', 'pipe', 'pipe'] })
   let said = ''
   const address = await new Promise<string>((found, failed) => {
     demo.stderr.on('data', (more: Buffer) => { said += more.toString() })
