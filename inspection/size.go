@@ -74,6 +74,11 @@ func (r *Recipe) WriteSize(sizes map[string]Size) string {
 
 // sizeLine returns the line of image.size for sizes by view.
 func sizeLine(sizes map[string]Size) string {
+	if s, ok := sizes[""]; ok { // frames without a view have no key of their own: theirs is "*"
+		sizes = maps.Clone(sizes)
+		sizes["*"] = s
+		delete(sizes, "")
+	}
 	var rows []string
 	all := map[string]bool{}
 	for _, view := range slices.Sorted(maps.Keys(sizes)) {
@@ -82,9 +87,6 @@ func sizeLine(sizes map[string]Size) string {
 			text = fmt.Sprintf("[%d, %d]", s.Width, s.Height)
 		}
 		all[text] = true
-		if view == "" {
-			view = "*"
-		}
 		if !plainKey.MatchString(view) {
 			view = strconv.Quote(view)
 		}

@@ -31,6 +31,7 @@ func TestJudgeAnotherSize(t *testing.T) {
 		{"binned", stated, "top", Size{320, 240}, false, 100, Undetermined, []string{"320 x 240 px", "640 x 480 px", "size: {\"*\": [640, 480], top: [320, 240]}"}},
 		{"binned, defect that would be called", stated, "top", Size{320, 240}, false, 400, Undetermined, []string{"320 x 240 px"}},
 		{"binned, with a template of that size", stated, "top", Size{320, 240}, true, 100, Undetermined, []string{"640 x 480 px"}},
+		{"binned, without a view", stated, "", Size{320, 240}, false, 100, Undetermined, []string{"write size: [320, 240] into"}},
 		{"turned", stated, "top", Size{480, 640}, false, 100, Undetermined, []string{"480 x 640 px"}},
 		{"of another view", map[string]Size{"top": {320, 240}, "side": {640, 480}}, "side", Size{320, 240}, false, 100, Undetermined, []string{"is for 640 x 480 px"}},
 		{"any, in so many words", map[string]Size{"*": {}}, "top", Size{320, 240}, false, 400, Fail, nil},
