@@ -37,6 +37,9 @@ type loaded struct {
 	madeFor models.MadeFor
 	refused []plan.Refusal // graphs that are not used
 	users   int            // instances; belongs to Engine.mu
+
+	lighting models.Lighting
+	lamps    lightingMonitor
 }
 
 // on is the model on a graph's session.

@@ -181,7 +181,7 @@ func (e *Engine) step(m *models.Model, what string) {
 
 // unopened makes ready what a model needs beside its session.
 func unopened(m *models.Model) (*loaded, error) {
-	l := &loaded{ref: m.Ref, users: 1, skips: new(skips), madeFor: m.Manifest.MadeFor}
+	l := &loaded{ref: m.Ref, users: 1, skips: new(skips), madeFor: m.Manifest.MadeFor, lighting: m.Manifest.Lighting}
 	var err error
 	if l.specs, err = specsOf(m.Manifest); err != nil {
 		return nil, fmt.Errorf("model %s@%s: %w", m.Ref.Name, m.Ref.Version, err)

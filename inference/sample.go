@@ -23,10 +23,11 @@ type sample struct {
 	place     inspection.Placement // in the first input, which is the one that boxes refer to
 	shared    *imaging.Picture     // where its tiles are filled from; nil: it goes whole, in the worker's own picture
 
-	facts   inspection.ImageFacts
-	unlike  string // why the picture is not one that the model was made for; empty: it is
-	answer  decode.Answer
-	timings inspection.Timings
+	facts    inspection.ImageFacts
+	unlike   string // why the picture is not one that the model was made for; empty: it is
+	lighting string // as Observation.Lighting
+	answer   decode.Answer
+	timings  inspection.Timings
 }
 
 var _ Task = (*sample)(nil)
@@ -94,6 +95,9 @@ func (s *sample) decode(t *thread) error {
 	if s.facts, err = t.imaging.Measure(p); err != nil {
 		return err
 	}
+	if trained := s.in.model.lighting; trained.Stated() {
+		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
+	}
 	if s.in.recipe.Image.RefuseRepeated {
 		s.facts.Repeated = s.engine.repeats.see(s.key, s.engine.prints.Of(p)) || s.repeated
 	}
@@ -113,14 +117,20 @@ func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 		}
 		s.facts.ShiftX, s.facts.ShiftY = shift.X, shift.Y
 	}
-	limit := s.in.model.madeFor.MaxDifference
-	if limit == 0 { // the model takes no template
+	limits := s.in.model.madeFor
+	if limits.MaxDifference == 0 { // the model takes no template
 		return shift, nil
 	}
-	differs, err := t.imaging.Differs(template, p, shift)
-	if err == nil && differs > limit {
-		s.unlike = fmt.Sprintf("%.0f %% of the picture differs from its template %q, at most %.0f %% may: check that the part is there, lit, and of this template, and that model %s is made for it",
-			100*differs, template.Key(), 100*limit, s.in.model.ref.Name)
+	const remedy = "check that the part is there, lit, and of this template, and that model %s is made for it"
+	match, err := t.imaging.Compare(template, p, shift)
+	switch {
+	case err != nil:
+	case match.Difference > limits.MaxDifference:
+		s.unlike = fmt.Sprintf("%.0f %% of the picture differs from its template %q, at most %.0f %% may: "+remedy,
+			100*match.Difference, template.Key(), 100*limits.MaxDifference, s.in.model.ref.Name)
+	case match.Similarity < limits.MinSimilarity:
+		s.unlike = fmt.Sprintf("the layout of the picture differs from its template %q, similarity %.2f is below %g: "+remedy,
+			template.Key(), match.Similarity, limits.MinSimilarity, s.in.model.ref.Name)
 	}
 	return shift, err
 }

@@ -3,6 +3,7 @@ package inference
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -29,6 +30,7 @@ type Status struct {
 	Recipes    []inspection.RecipeRef // prepared with it
 	Drift      string                 // how its runs differ from what was measured, with the next step; empty: they do not
 	Skips      string                 // of which pictures it does not see every pixel, with the next step; empty: of none so far
+	Lighting   []string               // cameras whose lighting is not that of its training images
 }
 
 // Models returns the status of every model that was asked for, by name and version.
@@ -40,6 +42,7 @@ func (e *Engine) Models() []Status {
 		c := *s
 		if l := e.loaded[digest]; l != nil {
 			c.Skips = l.skips.warning()
+			c.Lighting = l.lamps.warnings(time.Now())
 			if p, ok := l.session.(*planned); ok {
 				c.Drift = p.watch.Reality().Warning()
 			}

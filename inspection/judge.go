@@ -19,7 +19,7 @@ import (
 //	picture repeated, or out of the recipe's limits     UNDETERMINED  REPEATED_IMAGE, IMAGE_LIMITS
 //	picture of another size than the recipe is for      UNDETERMINED  IMAGE_LIMITS; nothing is called, see below
 //	pixels in the recipe, of pictures of unknown size   UNDETERMINED  IMAGE_LIMITS
-//	picture unlike what the model was made for          UNDETERMINED  REFERENCE
+//	picture unlike what the model was made for          UNDETERMINED  REFERENCE; nothing is called, see below
 //	a class without a rule at or above report_at        UNDETERMINED  UNKNOWN_CLASS
 //	a full list that may lack what would be called      UNDETERMINED  MODEL_OUTPUT; not where a defect fails the frame
 //	a called defect                                     FAIL, REVIEW  DEFECT
@@ -31,7 +31,8 @@ import (
 // refused, so that false calls alone never turn it into a PASS (see Effective).
 //
 // In a picture of another size than the recipe is for, regions and sizes in pixels mean nothing. So its candidates are kept as
-// evidence, and none is called.
+// evidence, and none is called. The same holds for a picture that is unlike its template: a difference from the wrong
+// template is no defect.
 //
 // A defect is called when its score reaches review_at or reject_at, unless its class is ignored, its longer side is below
 // the minimum size (a size in mm that cannot be told, for want of a scale for the view, counts as reached), it lies wholly
@@ -50,12 +51,12 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	case !o.Completed:
 		return Ruling{Source: SourceRule, Reason: ReasonModelOutput, Detail: "the model did not run to its end or an output is missing"}
 	}
-	c := &court{recipe: r, view: o.View, scale: r.Scale(o.View)}
+	c := &court{recipe: r, view: o.View, scale: r.Scale(o.View), lighting: o.Lighting}
 	c.lookAtFacts(o.Facts)
 	if o.Unlike != "" {
 		c.refuse(ReasonReference, "%s", o.Unlike)
 	}
-	if c.fits = c.lookAtSize(o); !c.fits {
+	if c.fits = c.lookAtSize(o) && o.Unlike == ""; !c.fits {
 		c.scale = 0
 	}
 	for i := range o.Candidates {
@@ -74,6 +75,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 type court struct {
 	recipe   *Recipe
 	view     string
+	lighting string
 	scale    float64
 	fits     bool // what the recipe says in pixels holds for the picture
 	refusals []refusal
@@ -296,6 +298,9 @@ func (c *court) rule() Ruling {
 		verdicts = append(verdicts, Undetermined)
 		out.Source = SourceRule
 		details = append(details, refusalDetails(c.refusals)...)
+	}
+	if c.lighting != "" {
+		details = append(details, lightingPrefix+c.lighting)
 	}
 	out.Verdict = MostCareful(verdicts...)
 	out.Reason = c.reason(out.Verdict)

@@ -37,3 +37,16 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 		t.Errorf("a score of 0.8999 where 0.9 rejects: got %v, want REVIEW", got.Verdict)
 	}
 }
+
+func TestNothingIsCalledAgainstAWrongTemplate(t *testing.T) {
+	r, o := boardRecipe(), seen(at("short", 0.9, 10, 10, 30, 30), at("short", 0.9, 50, 50, 70, 70))
+	r.MaxDefects = 1
+	if got := r.Judge(o); got.Verdict != Fail {
+		t.Errorf("the right template: got %+v, want FAIL", got)
+	}
+	o.Unlike = "79 % of the picture differs"
+	got := r.Judge(o)
+	if got.Verdict != Undetermined || got.Reason != ReasonReference || got.Detail != o.Unlike || got.Defects[0].Called {
+		t.Errorf("a wrong template: got %+v, want UNDETERMINED and nothing called", got)
+	}
+}

@@ -164,6 +164,7 @@ type Observation struct {
 	Facts      *ImageFacts // nil: never measured, which no image limit can pass
 	Compared   bool        // the frame was laid over its template, and so has that one's size
 	Unlike     string      // why the picture is not one that the model was made for; empty: it is
+	Lighting   string      // how the lighting differs from the training images; noted in Detail, never ruled on
 	Candidates []Candidate // everything at or above the decoder's floor, which is never above the recipe's report_at
 	// OnePerPlace: candidates whose boxes overlap by more than this are one thing, whatever their classes, and one of them stays,
 	// chosen after the rules have heard them all. 0: each stands for itself.
@@ -178,7 +179,7 @@ type Ruling struct {
 	Verdict Verdict
 	Source  Source // SourceModel, or SourceRule when the picture itself was refused
 	Reason  Reason
-	Detail  string   // one sentence for a person, empty for PASS
+	Detail  string   // one sentence for a person, empty for PASS but for a LightingNote
 	Defects []Defect // called ones first, then the kept candidates, at most the recipe's max_candidates beyond the called ones
 	Heatmap *Heatmap // as it was observed
 }

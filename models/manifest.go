@@ -12,6 +12,7 @@ type Manifest struct {
 	Labels      []string   `yaml:"labels"`      // class names in the order of the graph's class axis; required
 	NMS         NMS        `yaml:"nms"`         // non-maximum suppression; left out: none
 	MadeFor     MadeFor    `yaml:"made_for"`    // which pictures the model knows, where it compares with a template; left out: see its fields
+	Lighting    Lighting   `yaml:"lighting"`    // of the training images; other lighting is reported; left out: unchecked
 	BatchSizes  []int      `yaml:"batch_sizes"` // tensor batches to prepare and warm, ascending; left out: [1]
 	Providers   []Provider `yaml:"providers"`   // execution providers in the order of preference; left out: [cpu]
 	Variants    []Variant  `yaml:"variants"`    // other graphs of this version, which are used where they are faster; left out: none
@@ -208,6 +209,9 @@ type NMS struct {
 type MadeFor struct {
 	MinContrast   float64 `yaml:"min_contrast"`   // grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused; left out: 0
 	MaxDifference float64 `yaml:"max_difference"` // share of a frame that may differ from its template, above 0, at most 1; beyond it the frame is UNDETERMINED; left out: 0.5
+	// MinSimilarity is the least structural similarity of a frame and its template, 0..1; below it the frame is
+	// UNDETERMINED. Left out: 0.6, or 0 where MaxDifference is 1.
+	MinSimilarity float64 `yaml:"min_similarity"`
 }
 
 // Provider names an ONNX Runtime execution provider and its device.

@@ -62,7 +62,8 @@ constants: [{name: size, type: int64, values: [640, 480]}, {name: all, type: boo
 output: {decoder: ssd, tensors: {scores: s, boxes: b}, box_format: cxcywh, box_unit: pixel, background: 1, score_floor: 0.2}
 labels: [x]
 nms: {iou: 0.5, class_agnostic: true}
-made_for: {min_contrast: 90, max_difference: 0.2}
+made_for: {min_contrast: 90, max_difference: 0.2, min_similarity: 0.4}
+lighting: {brightness: [90, 110], red_to_blue: [0.9, 1]}
 batch_sizes: [1, 4]
 providers: [{name: tensorrt, device: "1"}, {name: openvino, device: GPU.0}, {name: cpu}]
 variants: [{name: int8, file: model.int8.onnx}, {name: fp-16_b, file: half.onnx}]
@@ -81,7 +82,8 @@ variants: [{name: int8, file: model.int8.onnx}, {name: fp-16_b, file: half.onnx}
 		},
 		Constants: []Constant{{"size", Int64, []float64{640, 480}}, {"all", Bool, []float64{1}}},
 		Output:    Output{Decoder: DecoderSSD, Tensors: map[string]string{"scores": "s", "boxes": "b"}, BoxFormat: BoxCXCYWH, BoxUnit: BoxPixel, Background: &one, ScoreFloor: 0.2},
-		Labels:    []string{"x"}, NMS: NMS{IoU: 0.5, ClassAgnostic: true}, MadeFor: MadeFor{MinContrast: 90, MaxDifference: 0.2}, BatchSizes: []int{1, 4},
+		Labels:    []string{"x"}, NMS: NMS{IoU: 0.5, ClassAgnostic: true}, MadeFor: MadeFor{MinContrast: 90, MaxDifference: 0.2, MinSimilarity: 0.4},
+		Lighting: Lighting{Brightness: []float64{90, 110}, RedToBlue: []float64{0.9, 1}}, BatchSizes: []int{1, 4},
 		Providers: []Provider{{ProviderTensorRT, "1"}, {ProviderOpenVINO, "GPU.0"}, {ProviderCPU, ""}},
 		Variants:  []Variant{{"int8", "model.int8.onnx"}, {"fp-16_b", "half.onnx"}},
 	}

@@ -46,6 +46,7 @@ func (d *document) validate(m *Manifest) {
 		d.errorf("nms.class_agnostic", "has no effect without nms.iou: set it, or remove this")
 	}
 	d.validateMadeFor(m)
+	d.validateLighting(m.Lighting)
 	d.validateBatches(m)
 	d.validateProviders(m)
 	d.validateVariants(m.Variants)
@@ -65,6 +66,12 @@ func (d *document) validateMadeFor(m *Manifest) {
 	}
 	if !(f.MaxDifference > 0 && f.MaxDifference <= 1) {
 		d.errorf("made_for.max_difference", "%v: want a share above 0, at most 1", f.MaxDifference)
+	}
+	if !d.given("made_for.min_similarity") && f.MaxDifference < 1 {
+		f.MinSimilarity = 0.6
+	}
+	if !(f.MinSimilarity >= 0 && f.MinSimilarity <= 1) {
+		d.errorf("made_for.min_similarity", "%v: want 0 to 1", f.MinSimilarity)
 	}
 	if !(f.MinContrast >= 0 && f.MinContrast <= 255) {
 		d.errorf("made_for.min_contrast", "%v: want grey values from 0 to 255", f.MinContrast)

@@ -27,7 +27,7 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 		if m.Drift != "" {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Drift))
 		}
-		for _, r := range m.Refused {
+		for _, r := range slices.Concat(m.Refused, m.Lighting) {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, r))
 		}
 		if m.Skips != "" {

@@ -69,3 +69,46 @@ func TestPicturesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
 		return nil
 	})
 }
+
+// Displaced edges of a dense board change more pixels than another sparse layout does.
+func TestABadBoardIsToldFromAnotherProduct(t *testing.T) {
+	traces := func(pitch, width, offset int) []byte {
+		m := image.NewGray(image.Rect(0, 0, 640, 640))
+		for i := range m.Pix {
+			if (i%640+offset)%pitch >= width {
+				m.Pix[i] = 255
+			}
+		}
+		data, err := synthetic.PNG(m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return data
+	}
+	h := prepare(t, nil)
+	h.WriteRecipe("boards.yaml", strings.Replace(nodetest.BoardRecipe(boards), ", align: translation, max_shift_px: 6", "", 1))
+	h.WriteRecipe("templates/dense.png", string(traces(20, 10, 0)))
+	h.WriteRecipe("templates/sparse.png", string(traces(300, 12, 100)))
+	h.Start()
+	h.WaitReady()
+	cam := h.camera("cam", nil)
+	for name, c := range map[string]struct {
+		template string
+		frame    []byte
+		refused  bool
+	}{
+		"dense, displaced by 2 px":  {"dense", traces(20, 10, 2), false},
+		"sparse, displaced by 2 px": {"sparse", traces(300, 12, 102), false},
+		"another sparse layout":     {"sparse", traces(300, 12, 200), true},
+		"no board":                  {"sparse", traces(300, 0, 0), true},
+		"a board full of defects":   {"dense", bytesOf(h.board(h.bad(), inspection.FormatPNG)), true},
+	} {
+		f := withBytes(h.board(0, inspection.FormatPNG), c.frame)
+		f.Reference = c.template
+		j := h.judge(cam, f).Answer.Judgement
+		if strings.Contains(j.Detail, "differs from its template") != c.refused ||
+			c.refused && (j.Verdict != inspection.Undetermined || len(j.Called()) > 0) {
+			t.Errorf("%s: got %v, %q; want refused: %v", name, j.Verdict, j.Detail, c.refused)
+		}
+	}
+}

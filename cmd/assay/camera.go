@@ -187,6 +187,7 @@ type tally struct {
 	Dropped    int            `json:"dropped"`
 	Gaps       int            `json:"dropped_and_recorded"`
 	Repeated   int            `json:"answered_from_record"`
+	OtherLight int            `json:"lighting_differs"`
 	Seconds    float64        `json:"seconds"`
 	P50        float64        `json:"p50_ms"`
 	P99        float64        `json:"p99_ms"`
@@ -210,6 +211,9 @@ func (t *tally) add(o camera.Outcome) {
 	t.ByVerdict[o.Verdict.String()]++
 	if byModel(o) {
 		t.Judged++
+		if inspection.LightingNote(o.Answer.Judgement.Detail) != "" {
+			t.OtherLight++
+		}
 	} else {
 		why := told(false, nil, string(o.Reason), outcomeWhy(o))
 		t.because(why)
@@ -264,8 +268,12 @@ func (t *tally) String() string {
 			verdicts = append(verdicts, fmt.Sprintf("%d %s", n, v))
 		}
 	}
-	s := fmt.Sprintf("%d frames in %.1f s: %s; %d judged by the model; verdict after p50 %.1f, p99 %.1f, max %.1f ms",
-		t.Frames, t.Seconds, strings.Join(verdicts, ", "), t.Judged, t.P50, t.P99, t.Max)
+	light := ""
+	if t.OtherLight > 0 {
+		light = fmt.Sprintf(", %d in other light than it was taught", t.OtherLight)
+	}
+	s := fmt.Sprintf("%d frames in %.1f s: %s; %d judged by the model%s; verdict after p50 %.1f, p99 %.1f, max %.1f ms",
+		t.Frames, t.Seconds, strings.Join(verdicts, ", "), t.Judged, light, t.P50, t.P99, t.Max)
 	for _, c := range []struct {
 		n    int
 		what string

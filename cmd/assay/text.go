@@ -149,6 +149,9 @@ const whyColumn = "DEFECTS OR REASON"
 func told(byModel bool, called []string, reason, detail string) string {
 	names := countNames(called)
 	if byModel && (reason == string(inspection.ReasonNone) || reason == string(inspection.ReasonDefect)) {
+		if note := inspection.LightingNote(detail); note != "" {
+			return names + " (" + oneLine(note) + ")"
+		}
 		return names
 	}
 	parts := []string{dash(reason)}

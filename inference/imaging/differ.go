@@ -12,21 +12,67 @@ const leastContrast = 64
 // that Otsu's threshold makes. A template of one grey value has 255, for whatever lies on it differs.
 func (t *Template) Contrast() float64 { return t.contrast }
 
-// Differs returns the share of p, from 0 to 1, that differs from the template moved by shift: the mean squared difference, where
-// the squared contrast of the template counts as one. Of large pictures some rows are looked at. An error wraps
-// inspection.ErrImage when the sizes differ.
-func (w *Worker) Differs(t *Template, p *Picture, shift Shift) (float64, error) {
+// Limits of Compare, chosen on DeepPCB's training boards: see models/pcb-pair/README.md.
+const (
+	// blockSide, px, is wide enough that an edge which moved by a few px hardly changes the mean of a block.
+	blockSide = 16
+	// blockWeight lets a difference that covers a third of its blocks count in full.
+	blockWeight = 3
+	// flatVariance is the variance of block means, in squared contrasts, below which a template has no layout.
+	flatVariance = 0.005
+)
+
+// Compare measures how well p matches the template moved by shift. Of large pictures some rows are looked at. An error
+// wraps inspection.ErrImage when the sizes differ.
+func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 	if err := t.sameSize(p); err != nil {
-		return 0, err
+		return Match{}, err
 	}
 	flat := func(p *Picture) *Picture { return &Picture{buf: p.buf, w: p.w * p.c, h: p.h, c: 1} } // components count as pixels
-	dx, dy := int(math.Round(shift.X))*p.c, int(math.Round(shift.Y))
-	d := shiftedDistance(flat(p), flat(&t.full), dx, dy, max(p.w*p.h/finePixels, 1))
+	dx, dy := int(math.Round(shift.X)), int(math.Round(shift.Y))
+	d := shiftedDistance(flat(p), flat(&t.full), dx*p.c, dy, max(p.w*p.h/finePixels, 1))
 	if d < 0 { // they do not overlap
-		return 1, nil
+		return Match{Difference: 1}, nil
 	}
 	c := max(t.contrast, leastContrast)
-	return min(d/(c*c), 1), nil
+	m := Match{Difference: min(d/(c*c), 1), Similarity: 1}
+	b, ok := compareBlocks(p, &t.full, dx, dy)
+	if !ok {
+		return m, nil
+	}
+	m.Difference = min(m.Difference, blockWeight*b.squaredError/(c*c))
+	if floor := flatVariance * c * c; b.templateVariance > floor {
+		m.Similarity = max((2*b.covariance+floor)/(b.frameVariance+b.templateVariance+floor), 0)
+	}
+	return m, nil
+}
+
+// blockStats compares the block means of two pictures, in squared grey values, averaged over the channels.
+type blockStats struct{ squaredError, frameVariance, templateVariance, covariance float64 }
+
+// compareBlocks looks at the whole blocks where the pictures overlap; ok is false if there is none.
+func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool) {
+	x, top := max(dx, 0), max(dy, 0)
+	across, bottom := (frame.w-max(dx, -dx))/blockSide, frame.h+min(dy, 0)
+	step := blockSide * max(frame.w*frame.h/wholePixels, 1)
+	var sums [3][5]float64
+	n := 0.0
+	for y := top; y+blockSide <= bottom; y += step {
+		addBlockMoments(&sums, frame, template, x, y, dx, dy, across)
+		n += float64(across)
+	}
+	if n == 0 {
+		return b, false
+	}
+	all := n * float64(frame.c)
+	for _, s := range sums[:frame.c] {
+		f, t, ff, tt, ft := s[0], s[1], s[2], s[3], s[4]
+		b.squaredError += (ff + tt - 2*ft) / all
+		b.frameVariance += (ff - f*f/n) / all
+		b.templateVariance += (tt - t*t/n) / all
+		b.covariance += (ft - f*t/n) / all
+	}
+	return b, true
 }
 
 // contrastOf is Contrast for a picture.

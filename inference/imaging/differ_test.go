@@ -43,7 +43,8 @@ func TestDiffers(t *testing.T) {
 		{"a tenth, which is a shift", halves(40, 200, 50), halves(40, 200, 60), Shift{X: 10}, 160, 0},
 		{"no part", halves(0, 255, 50), halves(0, 255, 0), Shift{}, 255, 0.5},
 		{"an even surface under a weaker lamp", halves(120, 130, 50), halves(112, 122, 50), Shift{}, 10, 1.0 / 64},
-		{"something on a template of one grey value", halves(255, 255, 50), halves(0, 255, 3), Shift{}, 255, 0.03},
+		{"something on a template of one grey value", halves(255, 255, 50), halves(0, 255, 8), Shift{}, 255, 0.08},
+		{"an edge that moved by 2 px counts less than its 0.02", halves(0, 255, 50), halves(0, 255, 52), Shift{}, 255, 1.0 / 128},
 		{"beside it", halves(0, 255, 50), halves(0, 255, 50), Shift{X: 100}, 255, 1},
 	} {
 		for _, colour := range []Colour{Gray, RGB} {
@@ -58,8 +59,8 @@ func TestDiffers(t *testing.T) {
 			if err := w.Decode(inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)}, colour, p); err != nil {
 				t.Fatal(err)
 			}
-			got, err := w.Differs(template, p, c.shift)
-			if err != nil || math.Abs(got-c.want) > 1e-9 || math.Abs(template.Contrast()-c.contrast) > 1e-9 {
+			got, err := w.Compare(template, p, c.shift)
+			if err != nil || math.Abs(got.Difference-c.want) > 1e-9 || math.Abs(template.Contrast()-c.contrast) > 1e-9 {
 				t.Errorf("%s: got %v and contrast %v, %v; want %v and %v", c.name, got, template.Contrast(), err, c.want, c.contrast)
 			}
 		}

@@ -81,6 +81,27 @@ static double shifted_distance(const uint8_t *frame, const uint8_t *reference, i
 	return (double)sum / (double)n;
 }
 
+// block_moments adds, for each of c channels, five sums over a row of n blocks of 16 x 16 px: of f, t, f*f, t*t and
+// f*t, where f and t are a block's means in p and q.
+WIDE static void block_moments(double *sums, const uint8_t *p, const uint8_t *q, size_t stride, int n, int c) {
+	for (int first = 0; first < n; first += 32) {
+		int bytes = (n - first < 32 ? n - first : 32) * 16 * c;
+		uint16_t a[32 * 16 * 3] = {0}, b[32 * 16 * 3] = {0}; // sums of columns
+		for (int y = 0; y < 16; y++) {
+			size_t at = y * stride + (size_t)first * 16 * c;
+			for (int i = 0; i < bytes; i++) a[i] += p[at + i], b[i] += q[at + i];
+		}
+		for (int at = 0; at < bytes; at += 16 * c) {
+			for (int k = 0; k < c; k++) {
+				int u = 0, v = 0;
+				for (int i = 0; i < 16; i++) u += a[at + i * c + k], v += b[at + i * c + k];
+				double f = u / 256.0, t = v / 256.0, *s = sums + 5 * k;
+				s[0] += f, s[1] += t, s[2] += f * f, s[3] += t * t, s[4] += f * t;
+			}
+		}
+	}
+}
+
 // shift_u8 writes dst(x, y) = src(x-dx, y-dy), the border repeated outwards, for pixels of c bytes.
 static void shift_u8(uint8_t *restrict dst, const uint8_t *restrict src, int w, int h, int c, int dx, int dy) {
 	for (int y = 0; y < h; y++) {
@@ -127,6 +148,13 @@ func copyStrided(dst, src []byte, n, ds, ss int) {
 // against the reference, over every step-th row; -1 where they do not overlap.
 func shiftedDistance(frame, reference *Picture, dx, dy, step int) float64 {
 	return float64(C.shifted_distance(cBytes(frame.buf), cBytes(reference.buf), C.int(frame.w), C.int(frame.h), C.int(dx), C.int(dy), C.int(step)))
+}
+
+// addBlockMoments is block_moments for n blocks from x, y of the frame, which is shifted by dx, dy against the reference.
+func addBlockMoments(sums *[3][5]float64, frame, reference *Picture, x, y, dx, dy, n int) {
+	w, c := frame.w, frame.c
+	p, q := frame.buf[(y*w+x)*c:], reference.buf[((y-dy)*w+x-dx)*c:]
+	C.block_moments((*C.double)(&sums[0][0]), cBytes(p), cBytes(q), C.size_t(w*c), C.int(n), C.int(c))
 }
 
 // shiftInto writes src moved by dx, dy px into dst, its border repeated outwards.

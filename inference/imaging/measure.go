@@ -33,6 +33,24 @@ func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
 	return inspection.ImageFacts{Width: p.frameW, Height: p.frameH, Mean: mean, Contrast: math.Sqrt(variance), Sharpness: sharpness}, nil
 }
 
+// MeanColour returns the means of red, green and blue, 0..255, of a decoded picture, over the rows that Measure looks
+// at. They are equal for a grey picture.
+func (w *Worker) MeanColour(p *Picture) (rgb [3]float64) {
+	w.rows = measuredRows(w.rows[:0], p.w, p.h)
+	var b, g, r int
+	for _, y := range w.rows {
+		row := p.buf[int(y)*p.w*p.c:][:p.w*p.c]
+		for x := 0; x < len(row); x += p.c {
+			b, g, r = b+int(row[x]), g+int(row[x+p.c/2]), r+int(row[x+p.c-1])
+		}
+	}
+	if p.rgb {
+		r, b = b, r
+	}
+	n := float64(len(w.rows) * p.w)
+	return [3]float64{float64(r) / n, float64(g) / n, float64(b) / n}
+}
+
 // measuredRows appends the rows to look at. Where in its strip a row lies follows the golden ratio, so that a picture's
 // own period (pads, a mesh, the lines of a mosaic) never falls in step with the rows.
 func measuredRows(rows []int32, w, h int) []int32 {

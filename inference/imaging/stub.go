@@ -66,8 +66,11 @@ func (w *Worker) NewTiledTemplate(inspection.Template, Spec, bool, image.Point) 
 	return nil, errMissing
 }
 
-// Differs fails.
-func (w *Worker) Differs(*Template, *Picture, Shift) (float64, error) { return 0, errMissing }
+// Compare fails.
+func (w *Worker) Compare(*Template, *Picture, Shift) (Match, error) { return Match{}, errMissing }
+
+// MeanColour is black.
+func (w *Worker) MeanColour(*Picture) (rgb [3]float64) { return rgb }
 
 // Picture is 8-bit pixels.
 type Picture struct{}

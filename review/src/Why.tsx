@@ -9,6 +9,7 @@ export function Why({ board, call }: { board: Board; call: number }) {
   const { t, station, name } = useStation()
   const { result } = board, c = board.calls[call], { frame, key } = result
   const judged = result.judgements.find(j => j.model?.name) ?? result.judgements[0]
+  const lighting = judged?.detail?.match(/lighting differs: .*$/)?.[0] // as inspection.LightingNote
   const told = result.announced[0]
   const out = told?.at ?? judged?.at
   const { open, calls } = station.said(board)
@@ -21,6 +22,7 @@ export function Why({ board, call }: { board: Board; call: number }) {
     ]} /></section>
     <section><h2>{t.why(t[told ? verdictOf(told.verdict) : board.verdict])}</h2>
       <p>{board.calls.length ? t.called(board.calls.filter(x => x.verdict === 'FAIL').length, board.calls.filter(x => x.verdict !== 'FAIL').length) : judged?.detail || t.unjudged}</p>
+      {board.calls.length > 0 && lighting && <p className="hint">{lighting}</p>}
       <List rows={[
         [t.recipe, judged?.recipe && `${judged.recipe.name}, ${judged.recipe.revision}`],
         [t.model, judged?.model?.name && `${judged.model.name}@${judged.model.version}`],

@@ -1,0 +1,17 @@
+package inspection
+
+import "testing"
+
+func TestLightingIsNotedAndChangesNoVerdict(t *testing.T) {
+	for _, o := range []Observation{seen(), seen(at("short", 0.9, 10, 10, 30, 30))} {
+		plain := boardRecipe().Judge(o)
+		o.Lighting = "darker"
+		got := boardRecipe().Judge(o)
+		if got.Verdict != plain.Verdict || got.Source != plain.Source || got.Reason != plain.Reason {
+			t.Errorf("got %+v, want as %+v", got, plain)
+		}
+		if LightingNote(got.Detail) != "lighting differs: darker" || LightingNote(plain.Detail) != "" {
+			t.Errorf("got %q and %q, want a note in the first alone", got.Detail, plain.Detail)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package models
+
+import (
+	"fmt"
+	"strings"
+)
+
+// lightingTolerance is the share by which an image may lie outside a range without a note: twenty training images do
+// not show the extremes of a healthy line.
+const lightingTolerance = 0.03
+
+// Lighting is the range of lighting in a model's training images. Each field is [lowest, highest]; left out: unchecked.
+type Lighting struct {
+	Brightness []float64 `yaml:"brightness"`  // mean grey value, 0..255
+	RedToBlue  []float64 `yaml:"red_to_blue"` // mean of red over mean of blue
+}
+
+// Stated reports whether there is a range to compare with.
+func (l Lighting) Stated() bool { return len(l.Brightness)+len(l.RedToBlue) > 0 }
+
+// Include widens the ranges to an image with these means of red, green and blue, 0..255.
+func (l *Lighting) Include(rgb [3]float64) {
+	widen := func(r []float64, v float64) []float64 {
+		if len(r) == 0 {
+			return []float64{v, v}
+		}
+		return []float64{min(r[0], v), max(r[1], v)}
+	}
+	l.Brightness, l.RedToBlue = widen(l.Brightness, brightness(rgb)), widen(l.RedToBlue, redToBlue(rgb))
+}
+
+// Deviation says how an image with these means of red, green and blue, 0..255, differs from the middle of the ranges:
+// "15 % darker than the training images". It is empty for an image within them.
+func (l Lighting) Deviation(rgb [3]float64) string {
+	var found []string
+	check := func(r []float64, v float64, below, above string) {
+		if len(r) == 0 {
+			return
+		}
+		switch percent := 100 * (2*v/(r[0]+r[1]) - 1); {
+		case v < r[0]*(1-lightingTolerance):
+			found = append(found, fmt.Sprintf("%.0f %% %s", -percent, below))
+		case v > r[1]*(1+lightingTolerance):
+			found = append(found, fmt.Sprintf("%.0f %% %s", percent, above))
+		}
+	}
+	check(l.Brightness, brightness(rgb), "darker", "brighter")
+	check(l.RedToBlue, redToBlue(rgb), "cooler", "warmer")
+	if len(found) == 0 {
+		return ""
+	}
+	return strings.Join(found, " and ") + " than the training images"
+}
+
+func brightness(rgb [3]float64) float64 { return 0.299*rgb[0] + 0.587*rgb[1] + 0.114*rgb[2] }
+
+// redToBlue counts a channel as 16 at least: under a red or blue lamp the other one holds only noise.
+func redToBlue(rgb [3]float64) float64 { return max(rgb[0], 16) / max(rgb[2], 16) }
+
+func (d *document) validateLighting(l Lighting) {
+	check := func(field string, r []float64) {
+		if len(r) > 0 && !(len(r) == 2 && r[0] >= 0 && r[0] <= r[1] && r[1] > 0 && r[1] <= 255) {
+			d.errorf(field, "%v: want [lowest, highest], from 0 to 255, the highest above 0", r)
+		}
+	}
+	check("lighting.brightness", l.Brightness)
+	check("lighting.red_to_blue", l.RedToBlue)
+}
