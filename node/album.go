@@ -54,9 +54,10 @@ func survey(ctx context.Context, pictures iter.Seq2[GoodPicture, error]) (taught
 
 // album holds good pictures at the size of the input: all that a lesson needs of them.
 type album struct {
-	names  []string
-	images []inspection.Image // raw, RGB
-	before bool               // some are of the version before
+	names   []string
+	images  []inspection.Image // raw, RGB
+	colours [][3]float64       // means of red, green and blue
+	before  []bool             // which are of the version before
 }
 
 // look brings each picture to the size of the input, and notes those that show nothing new.
@@ -75,8 +76,9 @@ func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error
 			return a, ctx.Err()
 		}
 		var pixels []byte
+		var colour [3]float64
 		if err == nil {
-			pixels, err = shrink(w, whole, p.Image, l.Size)
+			pixels, colour, err = shrink(w, whole, p.Image, l.Size)
 		}
 		if errors.Is(err, inspection.ErrUnavailable) {
 			return a, err
@@ -90,7 +92,8 @@ func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error
 			continue
 		}
 		first[sum] = p.Name
-		a.before = a.before || p.Before
+		a.before = append(a.before, p.Before)
+		a.colours = append(a.colours, colour)
 		a.names = append(a.names, p.Name)
 		a.images = append(a.images, inspection.Image{
 			Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: l.Size.Width, Height: l.Size.Height, Stride: 3 * l.Size.Width,
@@ -100,24 +103,25 @@ func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error
 	return a, nil
 }
 
-// shrink returns a picture's pixels at the size of the input, RGB row by row, as the node makes them for the model.
-func shrink(w *imaging.Worker, whole *imaging.Picture, im inspection.Image, s taught.Size) ([]byte, error) {
+// shrink returns a picture's pixels at the size of the input, RGB row by row, as the node makes them for the model,
+// and its mean colour.
+func shrink(w *imaging.Worker, whole *imaging.Picture, im inspection.Image, s taught.Size) (pixels []byte, colour [3]float64, err error) {
 	defer whole.Forget() // it may have borrowed the bytes
 	spec := imaging.Spec{Width: s.Width, Height: s.Height, Colour: imaging.RGB, Sources: []imaging.Source{imaging.FromFrame}, ChannelsLast: true, Uint8: true,
 		Resize: imaging.Stretch, Filter: imaging.Area, Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1}}
 	if err := w.DecodeFor(im, []imaging.Spec{spec}, false, whole); err != nil {
-		return nil, err
+		return nil, colour, err
 	}
 	facts, err := w.Measure(whole)
 	if err != nil {
-		return nil, err
+		return nil, colour, err
 	}
 	if facts.Contrast < leastContrast {
-		return nil, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?", inspection.ErrInvalid, facts.Mean)
+		return nil, colour, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?", inspection.ErrInvalid, facts.Mean)
 	}
-	pixels := make([]byte, spec.SampleBytes())
+	pixels, colour = make([]byte, spec.SampleBytes()), w.MeanColour(whole)
 	_, err = w.Fill(pixels, spec, whole, nil, imaging.Shift{})
-	return pixels, err
+	return pixels, colour, err
 }
 
 // picture makes number i one that can be written to a file.

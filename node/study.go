@@ -23,13 +23,15 @@ type study struct {
 	size   taught.Size
 	album  album
 	places [][]float32 // of each picture those that may be remembered, see taught.Memory
+
+	embeddings []taught.Embedding
 }
 
-// describe picks as many places of each picture, at random.
-func (s study) describe(ctx context.Context) (picked [][]float32, err error) {
+// describe picks as many places of each picture, at random, and embeds it.
+func (s study) describe(ctx context.Context) (picked [][]float32, embeddings []taught.Embedding, err error) {
 	graph, err := taught.Describe(s.size)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	places := s.size.Places()
 	each := min(places, max(remembered/len(s.album.names), 1))
@@ -40,9 +42,9 @@ func (s study) describe(ctx context.Context) (picked [][]float32, err error) {
 				of = append(of, out[c*places+place])
 			}
 		}
-		picked = append(picked, of)
+		picked, embeddings = append(picked, of), append(embeddings, taught.Embed(out))
 	})
-	return picked, err
+	return picked, embeddings, err
 }
 
 // memory is that of all pictures but the odd ones.
@@ -57,12 +59,13 @@ func (s study) memory(odd []bool) taught.Memory {
 	return m
 }
 
-// compare holds each picture against the others that are not odd, and returns the distance of each of its places.
-func (s study) compare(ctx context.Context, odd []bool) (heats [][]float64, err error) {
+// compare holds each picture against the others that are not odd, and returns the distance of each of its places
+// and its taught.RobustDistance.
+func (s study) compare(ctx context.Context, odd []bool) (heats [][]float64, robust []float64, err error) {
 	m := s.memory(odd)
 	graph, err := taught.Compare(s.size, m)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	next := 0 // number in the memory
 	err = s.run(ctx, graph, taught.NearestOutput, func(i int, out []float32) {
@@ -72,8 +75,9 @@ func (s study) compare(ctx context.Context, odd []bool) (heats [][]float64, err 
 			next++
 		}
 		heats = append(heats, taught.Distances(out, m.Pictures, own))
+		robust = append(robust, taught.RobustDistance(out, m.Pictures))
 	})
-	return heats, err
+	return heats, robust, err
 }
 
 // run runs a graph over all pictures.

@@ -87,7 +87,7 @@ func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
 	if s.album, err = l.look(t.Context(), readable(good)); err != nil {
 		t.Fatal(err)
 	}
-	if s.places, err = s.describe(t.Context()); err != nil {
+	if s.places, s.embeddings, err = s.describe(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	memory := s.memory(make([]bool, len(good)))

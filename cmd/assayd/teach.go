@@ -104,17 +104,33 @@ func (t teach) run(ctx context.Context, out io.Writer, cfg node.Config, paths []
 	if err := t.standOuts(out, version, lesson); err != nil {
 		return err
 	}
-	n := 0 // remembered
-	for _, p := range lesson.Pictures {
-		if !p.Odd {
-			n++
-		}
-	}
-	if n < fewPictures {
-		fmt.Fprintf(out, "\nWarning: with %d good pictures, fewer than %d, many good parts may be called: add more with --add.\n", n, fewPictures)
-	}
+	warnOfLesson(out, lesson)
 	t.next(out, version)
 	return nil
+}
+
+// warnOfLesson says what the model cannot know from these pictures.
+func warnOfLesson(out io.Writer, l *node.Lesson) {
+	learned, passing := 0, 0
+	for _, p := range l.Pictures {
+		if !p.Odd {
+			learned++
+		} else if p.Score < 0.5 {
+			passing++
+		}
+	}
+	if passing > 0 {
+		fmt.Fprintf(out, "\nWarning: %d of the pictures that were left out score below 0.5, so frames like them will PASS.\n"+
+			"If they show no good part, refuse them by the recipe's image limits: min_mean, max_mean, min_contrast.\n", passing)
+	}
+	if 2*l.NearDuplicates > learned {
+		fmt.Fprintf(out, "\nThese pictures seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
+			"Take one picture each of %d different parts, as the line delivers them, and teach again.\n",
+			l.NearDuplicates, learned, fewPictures)
+	}
+	if learned < fewPictures {
+		fmt.Fprintf(out, "\nWarning: with %d good pictures, fewer than %d, many good parts may be called: add more with --add.\n", learned, fewPictures)
+	}
 }
 
 func (t teach) home() string { return filepath.Join(t.models, t.name) }

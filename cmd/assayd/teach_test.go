@@ -101,7 +101,7 @@ func TestTeachLeavesAnOddPictureOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, named, _ := strings.Cut(out, "like none of the others")
+	_, named, _ := strings.Cut(out, "were left out")
 	if !strings.Contains(named, "stripes.png") || !strings.Contains(named, "with 8 good pictures") {
 		t.Errorf("teach says %q, want it to leave stripes.png out and to count 8 good pictures", out)
 	}

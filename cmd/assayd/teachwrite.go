@@ -86,7 +86,7 @@ func (t teach) standOuts(out io.Writer, version int, l *node.Lesson) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
-	called := slices.DeleteFunc(slices.Clone(l.Pictures), func(p node.StudiedPicture) bool { return p.Score < 0.5 })
+	called := slices.DeleteFunc(slices.Clone(l.Pictures), func(p node.StudiedPicture) bool { return p.Score < 0.5 && !p.Odd && !p.Suspect })
 	if len(called) == 0 {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (t teach) standOuts(out io.Writer, version int, l *node.Lesson) error {
 		}
 	}
 	if len(odd) > 0 {
-		fmt.Fprintf(out, "\nThese are like none of the others. The model does not take them for good:\n%sIf the parts are good after all, add them:\n  %s %s\n",
+		fmt.Fprintf(out, "\nThese are unlike the rest (an empty fixture, a bad part, another product?) and were left out:\n%sIf the parts are good after all, add them:\n  %s %s\n",
 			strings.Join(odd, ""), t.again(), strings.Join(names, " "))
 	}
 	if len(usual) > 0 {

@@ -40,3 +40,14 @@ func Manifest(s Size, pictures int, output string) []byte {
 	}
 	return fmt.Appendf(nil, manifestText, pictures, Input, s.Width, s.Height, shift, spread, tensors)
 }
+
+const lightingText = `
+lighting: # of the good pictures; other lighting is named in results and in the status, and refuses nothing
+  brightness: [%.2f, %.2f]
+  red_to_blue: [%.4f, %.4f]
+`
+
+// WithLighting appends the lighting of the training images to a manifest. Each range is [lowest, highest].
+func WithLighting(manifest []byte, brightness, redToBlue []float64) []byte {
+	return fmt.Appendf(manifest, lightingText, brightness[0], brightness[1], redToBlue[0], redToBlue[1])
+}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"image"
+	"math/rand/v2"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/camera/synthetic/parts"
+	"github.com/assay-vision/assay/node"
+)
+
+// shots writes n noisy images of one cover, some shifted by a pixel. Its first rows are repeated to fill the image:
+// up to 40 show only the belt.
+func shots(t *testing.T, n int, d parts.Defect, rows int) string {
+	t.Helper()
+	cover, err := parts.Draw(50, d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, noise := t.TempDir(), rand.New(rand.NewPCG(1, 2))
+	for i := range n {
+		shot := image.NewNRGBA(cover.Rect)
+		for k := range shot.Pix {
+			if shot.Pix[k] = cover.Pix[(k+i%2*4)%(rows*cover.Stride)]; k%4 < 3 {
+				shot.Pix[k] += uint8(noise.IntN(7))
+			}
+		}
+		if _, err := writePNG(filepath.Join(dir, fmt.Sprintf("shot-%d.png", i)), shot); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func teachIn(t *testing.T, home string, args ...string) string {
+	t.Helper()
+	out, err := runCommand(t, append([]string{"teach", "--name", "cover", "--models", home, "--recipes", home}, args...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
+	home, empty := t.TempDir(), shots(t, 3, parts.Good, 40)
+	out := teachIn(t, home, covers(t, 0, 10), empty, shots(t, 2, parts.MissingBolt, parts.Side))
+	_, named, _ := strings.Cut(out, "were left out:")
+	named, _, _ = strings.Cut(named, "If the parts are good")
+	if strings.Count(named, "shot-") != 5 || !strings.Contains(out, "with 10 good pictures") ||
+		strings.Contains(out, "will PASS") || strings.Contains(out, "same part") {
+		t.Errorf("teach says %q, want the 5 shots left out and called, and 10 different parts learned", out)
+	}
+	if out = teachIn(t, home, "--add", empty); strings.Count(out, "shot-") != 3 || !strings.Contains(out, "with 13 good") {
+		t.Errorf("teach --add says %q, want the 3 shots learned, and named", out)
+	}
+}
+
+func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
+	out := teachIn(t, t.TempDir(), shots(t, 6, parts.Good, parts.Side))
+	if !strings.Contains(out, "the same part again and again (6 of 6)") {
+		t.Errorf("teach says %q, want a warning", out)
+	}
+}
+
+func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
+	var out strings.Builder
+	warnOfLesson(&out, &node.Lesson{Pictures: []node.StudiedPicture{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}})
+	if !strings.Contains(out.String(), "1 of the pictures that were left out score below 0.5") {
+		t.Errorf("got %q, want a warning", out.String())
+	}
+}

@@ -1,0 +1,94 @@
+package taught
+
+import (
+	"image"
+	"math"
+)
+
+const (
+	cell  = 4 // px a side of a thumbnail's pixel
+	block = 8 // thumbnail pixels a side that are compared together
+	// maxResidual is by how many grey values (RMS) a block may differ between two images of one part: see README.md.
+	maxResidual = 0.8
+	// lookBack bounds the work. Repeated images of a part are taken close to each other.
+	lookBack = 40
+)
+
+// NearDuplicates counts the images that seem to show the same part as another one: they differ only by sensor noise,
+// exposure and a shift of about a pixel. All have one size. It compares pixels, for the backbone reacts to noise as
+// much as to the differences between precise parts.
+func NearDuplicates(images []*image.NRGBA) int {
+	thumbnails, duplicate := make([]thumbnail, len(images)), map[int]bool{}
+	for i, im := range images {
+		thumbnails[i] = newThumbnail(im)
+		for j := max(i-lookBack, 0); j < i; j++ {
+			if (!duplicate[i] || !duplicate[j]) && thumbnails[i].matches(thumbnails[j]) {
+				duplicate[i], duplicate[j] = true, true
+			}
+		}
+	}
+	return len(duplicate)
+}
+
+// thumbnail is a grey image, shrunk and blurred so that a small shift changes it in proportion to its gradient.
+type thumbnail struct {
+	w, h int
+	pix  []float32
+}
+
+func newThumbnail(im *image.NRGBA) thumbnail {
+	const window = 3 * cell
+	t := thumbnail{w: im.Rect.Dx()/cell - 2, h: im.Rect.Dy()/cell - 2}
+	t.pix = make([]float32, t.w*t.h)
+	for i := range t.pix {
+		sum := 0
+		for y := range window {
+			row := im.Pix[(i/t.w*cell+y)*im.Stride+i%t.w*cell*4:]
+			for x := range window {
+				sum += int(row[4*x]) + int(row[4*x+1]) + int(row[4*x+2])
+			}
+		}
+		t.pix[i] = float32(sum) / (3 * window * window)
+	}
+	return t
+}
+
+func (t thumbnail) matches(other thumbnail) bool {
+	const border = 3 // a shift brings new content in here
+	for y := border; y+block+border <= t.h; y += block {
+		for x := border; x+block+border <= t.w; x += block {
+			if t.residual(other, x, y) > maxResidual {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// residual is the RMS difference of the block at x, y after a least-squares fit of offset, gain and shift.
+func (t thumbnail) residual(other thumbnail, x, y int) float64 {
+	both := func(at int) float64 { return float64(t.pix[at] + other.pix[at]) }
+	var v [5][block * block]float64 // four regressors, then the difference
+	for i := range block * block {
+		at := (y+i/block)*t.w + x + i%block
+		v[0][i], v[1][i] = 1, both(at)
+		v[2][i], v[3][i] = both(at+1)-both(at-1), both(at+t.w)-both(at-t.w)
+		v[4][i] = float64(t.pix[at] - other.pix[at])
+	}
+	dot := func(a, b int) (sum float64) {
+		for i := range v[a] {
+			sum += v[a][i] * v[b][i]
+		}
+		return sum
+	}
+	for a := range 4 { // Gram-Schmidt
+		norm := dot(a, a) + 1e-9
+		for b := a + 1; b < len(v); b++ {
+			share := dot(a, b) / norm
+			for i := range v[b] {
+				v[b][i] -= share * v[a][i]
+			}
+		}
+	}
+	return math.Sqrt(dot(4, 4) / (block * block))
+}

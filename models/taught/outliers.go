@@ -1,0 +1,68 @@
+package taught
+
+import (
+	"math"
+	"slices"
+)
+
+// Limits of Outliers. The ratios are to the median of all images; README.md has the measurements.
+const (
+	localRatio  = 3
+	globalRatio = 2.5
+	// minGlobal keeps a set of nearly equal images from losing those that differ a little, such as in their light.
+	minGlobal = 0.15
+	// minForGroups is the fewest images of which a third is a group.
+	minForGroups = 6
+)
+
+// RobustDistance is an image's Distance when, at each place, the third of the images that is most like it does not
+// count. A few images that share a defect then cannot vouch for each other. nearest is the output of Compare.
+func RobustDistance(nearest []float32, pictures int) float64 {
+	places := make([]float64, 0, len(nearest)/pictures)
+	sorted := make([]float32, pictures)
+	for cosines := range slices.Chunk(nearest, pictures) {
+		copy(sorted, cosines)
+		slices.Sort(sorted)
+		places = append(places, max(1-float64(sorted[pictures-1-pictures/3]), 0))
+	}
+	return Distance(places)
+}
+
+// Embedding describes a whole image: the mean of its places.
+type Embedding [Channels]float64
+
+// Embed averages the output of Describe.
+func Embed(described []float32) (e Embedding) {
+	places := len(described) / Channels
+	for i, v := range described {
+		e[i/places] += float64(v) / float64(places)
+	}
+	return e
+}
+
+// Outliers marks the images that are unlike the majority, alone or in groups of up to a third of all. Each image has a
+// RobustDistance, which finds local differences, and an Embedding, which finds an empty fixture even if each of its
+// places resembles the background of good images. Of fewer than 6 images none is marked.
+func Outliers(robust []float64, embeddings []Embedding) []bool {
+	out := make([]bool, len(robust))
+	if len(out) < minForGroups {
+		return out
+	}
+	global, column := make([]float64, len(out)), make([]float64, len(out))
+	for c := range Channels {
+		for i := range embeddings {
+			column[i] = embeddings[i][c]
+		}
+		centre := median(column)
+		for i, v := range column {
+			global[i] = math.Hypot(global[i], v-centre)
+		}
+	}
+	localLimit, globalLimit := localRatio*median(robust), max(globalRatio*median(global), minGlobal)
+	for i := range out {
+		out[i] = robust[i] > localLimit || global[i] > globalLimit
+	}
+	return out
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
