@@ -87,6 +87,7 @@ const (
 	ReasonModelNotReady Reason = "MODEL_NOT_READY" // the recipe's model is not loaded
 	ReasonDeadline      Reason = "DEADLINE"        // no judgement in time
 	ReasonOverloaded    Reason = "OVERLOADED"      // a queue was full
+	ReasonExpired       Reason = "EXPIRED"         // the image is older than results that retention has deleted
 	ReasonPoison        Reason = "POISON"          // delivered too often without an answer
 	ReasonConflict      Reason = "FRAME_CONFLICT"  // the same key with another image
 	ReasonNotRecorded   Reason = "NOT_RECORDED"    // the store could not commit in time or is full

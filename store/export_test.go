@@ -52,3 +52,14 @@ func (im *Images) BetweenRetentionsForTest(fn func()) {
 	defer func() { <-im.retaining }()
 	fn()
 }
+
+// SyncBucketForTest uploads and deletes what is due, and waits for it.
+func (im *Images) SyncBucketForTest(ctx context.Context) error { return im.syncBucket(ctx) }
+
+// ExpireResultsForTest maintains the partitions, and waits for it.
+func (im *Images) ExpireResultsForTest(ctx context.Context) error { return im.expireResults(ctx) }
+
+// NumberForTest runs a query for one integer.
+func (s *Store) NumberForTest(ctx context.Context, query string) (int64, error) {
+	return s.number(ctx, query)
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store/bucket"
 )
 
 // ImagesConfig says how image files are written and which stay. The zero value keeps everything until the disk is full.
@@ -30,6 +31,9 @@ type ImagesConfig struct {
 	MinFree     int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
 	Ballast     int64         // bytes of a file that is given up when the disk is so full that no image can be; 0 means 8 MiB
 	RetainEvery time.Duration // how often retention looks; 0 means a minute
+
+	ResultDays int           // days to keep results in a shared database, and so their images at most; 0 means no limit
+	Bucket     bucket.Config // where images of called and undecided parts go too, for Days; zero means nowhere
 
 	Monotonic func() time.Duration // time since any fixed moment, by which images age; nil means the monotonic clock
 }
@@ -59,6 +63,7 @@ func (c ImagesConfig) Validate() error {
 	for name, v := range map[string]int64{
 		"queue bytes": c.QueueBytes, "sync interval": int64(c.SyncEvery), "pass days": int64(c.PassDays), "days": int64(c.Days),
 		"budget": c.Budget, "ballast": c.Ballast, "min free": c.MinFree, "retention interval": int64(c.RetainEvery),
+		"result days": int64(c.ResultDays),
 	} {
 		if v < 0 {
 			return fmt.Errorf("%w: images: %s is %d: use 0 for the default or a positive number", inspection.ErrInvalid, name, v)
@@ -105,7 +110,12 @@ type Images struct {
 	room      room
 	growth    growth
 
-	clockInDoubt atomic.Bool
+	clockInDoubt  atomic.Bool
+	partitionAges atomic.Pointer[partitionAges] // nil until retention has looked
+	bucketCutoff  atomic.Pointer[cutoff]        // the same
+
+	bucket      *bucket.Bucket // nil: none
+	bucketFault atomic.Pointer[string]
 
 	serial    atomic.Uint64 // of temporary files
 	keptBytes atomic.Int64  // written and marked since the start
@@ -132,6 +142,11 @@ func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger
 	}
 	im.budgetEnd.Store(math.MaxInt64) // until retention has looked, which it does first
 	var err error
+	if cfg.Bucket.URL != "" {
+		if im.bucket, err = bucket.Open(cfg.Bucket); err != nil {
+			return nil, err
+		}
+	}
 	if im.root, err = os.OpenRoot(im.dir); err != nil {
 		return nil, fmt.Errorf("images: open folder: %w", err)
 	}
@@ -148,6 +163,12 @@ func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger
 	im.wg.Go(im.write)
 	im.wg.Go(func() { im.retain(background) })
 	im.wg.Go(func() { im.checkFiles(background, started) })
+	if s.cfg.shared() {
+		im.wg.Go(func() { im.retainResults(background) })
+	}
+	if im.bucket != nil {
+		im.wg.Go(func() { im.followBucket(background) })
+	}
 	return im, nil
 }
 
@@ -181,17 +202,24 @@ func (im *Images) Close() error {
 	if !first {
 		return nil
 	}
+	if im.bucket != nil {
+		im.bucket.Close()
+	}
 	return im.root.Close()
 }
 
 // Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are not
-// kept on this node; the ImageInfo then says why, or where they are.
+// kept on this node or in the bucket; the ImageInfo then says why, or where they are.
 func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	var content io.ReadSeekCloser
 	info, err := im.kept(ctx, id)
-	if err != nil {
-		return nil, info, err
+	if err == nil {
+		content, info, err = im.openKept(ctx, id, info)
 	}
-	return im.openKept(ctx, id, info)
+	if errors.Is(err, inspection.ErrNotFound) && info.State == inspection.ImageKept {
+		content, err = im.openObject(ctx, id, info, err)
+	}
+	return content, info, err
 }
 
 // kept returns what a result says of its image, with an error unless that is kept.
@@ -220,6 +248,9 @@ func (im *Images) openKept(ctx context.Context, id inspection.ResultID, info ins
 		im.log.Error("an image that was kept is gone: somebody removed it from the data directory", "result", id, "file", info.Ref)
 		if err := im.mark(ctx, []mark{{id: id, from: inspection.ImageKept, to: inspection.ImageLost}}); err != nil {
 			im.log.Warn("an image could not be marked lost", "result", id, "error", err)
+		}
+		if now, err := im.kept(ctx, id); now.Node == bucketHolder {
+			return nil, now, err
 		}
 		info.State = inspection.ImageLost
 		return nil, info, fmt.Errorf("image of result %s is lost: %w", id, inspection.ErrNotFound)

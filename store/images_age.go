@@ -90,14 +90,51 @@ func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
 }
 
 const clockWarning = "the clock is in doubt (not set, stepped by more than a day, or days after the last run), " +
-	"so no image is deleted for its age: check the date; if it is right, this ends within an hour"
+	"so nothing is deleted for its age: check the date; if it is right, this ends within an hour"
 
-// Warnings says when deletion by age is suspended.
-func (im *Images) Warnings() []string {
+// Warnings says when deletion by age is suspended, and when the bucket fails.
+func (im *Images) Warnings() (warnings []string) {
 	if im.clockInDoubt.Load() {
-		return []string{clockWarning}
+		warnings = append(warnings, clockWarning)
 	}
-	return nil
+	if fault := im.bucketFault.Load(); fault != nil {
+		warnings = append(warnings, *fault)
+	}
+	return warnings
+}
+
+// cutoff says what has some age by both clocks. Nothing is before the zero value.
+type cutoff struct {
+	revision int64 // the last one that is so old by the store's time
+	wall     int64 // microseconds
+}
+
+// partitionAges are the cutoffs for beginning a partition and for dropping one.
+type partitionAges struct{ period, kept cutoff }
+
+func (im *Images) cutoff(ctx context.Context, now time.Time, days int) (c cutoff, err error) {
+	if days == 0 || days > int(im.clock.elapsed/oneDay) {
+		return c, nil
+	}
+	age := time.Duration(days) * oneDay
+	c.wall = now.Add(-age).UnixMicro()
+	c.revision, err = im.store.number(ctx, "SELECT revision FROM age_checkpoints WHERE node = ?1 AND elapsed <= ?2 ORDER BY elapsed DESC LIMIT 1",
+		im.store.cfg.holder(), (im.clock.elapsed - age).Microseconds())
+	return c, err
+}
+
+// publishCutoffs lets the goroutines for the bucket and for partitions know what is old.
+func (im *Images) publishCutoffs(ctx context.Context, now time.Time) error {
+	periodDays := defaultPeriodDays
+	if im.cfg.ResultDays > 0 {
+		periodDays = max(im.cfg.ResultDays/partitionsKept, 1)
+	}
+	objects, err1 := im.cutoff(ctx, now, im.cfg.Days)
+	period, err2 := im.cutoff(ctx, now, periodDays)
+	kept, err3 := im.cutoff(ctx, now, im.cfg.ResultDays)
+	im.bucketCutoff.Store(&objects)
+	im.partitionAges.Store(&partitionAges{period, kept})
+	return errors.Join(err1, err2, err3)
 }
 
 // expired selects images of rank ?1 that were received before the wall time ?2 and recorded before the store's time ?3.
@@ -108,7 +145,7 @@ const expired = `image_state = 'kept' AND shed_rank = ?1 AND received < ?2
 
 // expire gives up the images that are older than their days.
 func (im *Images) expire(ctx context.Context, now time.Time) error {
-	if im.cfg.PassDays == 0 && im.cfg.Days == 0 {
+	if im.cfg.PassDays == 0 && im.cfg.Days == 0 && !im.store.cfg.shared() {
 		return nil
 	}
 	if err := im.advanceClock(ctx, now.Round(0)); err != nil {
@@ -116,6 +153,9 @@ func (im *Images) expire(ctx context.Context, now time.Time) error {
 	}
 	if im.clockInDoubt.Load() {
 		return nil
+	}
+	if err := im.publishCutoffs(ctx, now); err != nil {
+		return fmt.Errorf("read what is old: %w", err)
 	}
 	for rank, days := range [...]int{rankPass: im.cfg.PassDays, rankReviewed: im.cfg.Days, rankUnreviewed: im.cfg.Days} {
 		if days == 0 || days > int(im.clock.elapsed/oneDay) {

@@ -18,7 +18,7 @@ func (im *Images) wantedFiles(ctx context.Context, files []string, ids string) (
 	}
 	wanted := map[string]bool{}
 	for _, r := range rows {
-		wanted[r.ref] = r.state == inspection.ImageKept.String() || r.state == inspection.ImagePending.String()
+		wanted[r.ref] = r.state == inspection.ImageKept.String() && r.node != bucketHolder || r.state == inspection.ImagePending.String()
 	}
 	return wanted, nil
 }

@@ -24,7 +24,7 @@ func newParts(first, n uint64) (entries []inspection.Entry) {
 		}
 		entries = append(entries, inspection.Entry{
 			Key: key, Judgement: &j, Received: time.Unix(1_800_000_000+int64(seq), 0),
-			Frame: &inspection.Frame{Key: key, Serial: part, RunID: part, Lot: lot, WorkOrder: lot},
+			Frame: &inspection.Frame{Key: key, Serial: part, RunID: part, Lot: lot, WorkOrder: lot, Recipe: fmt.Sprint("r", seq%2), Product: fmt.Sprint("p", seq%3)},
 			Image: inspection.ImageInfo{Size: 1, XXH128: fmt.Sprintf("%032x", seq), State: inspection.ImagePending},
 		})
 	}
@@ -109,7 +109,7 @@ func TestSharedKeysAllowPartitions(t *testing.T) {
 	succeed(t, s.Commit(ctx, newParts(1, 2)))
 	for key, repeat := range map[string]string{
 		"frame_keys": `INSERT INTO results (n, revision, id, line, station, camera, session, seq, effective_verdict, effective_source,
-			received, recorded, open) SELECT -n, 0, id, line, station, camera, session, seq, 'FAIL', '', 0, 0, 0 FROM results`,
+			received, recorded, open) SELECT n + 9, n + 9, id, line, station, camera, session, seq, 'FAIL', '', 0, 0, 0 FROM results`,
 	} {
 		if err := run(repeat); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), key) {
 			t.Errorf("got %v, want %s to refuse the repeat", err, key)
@@ -124,6 +124,9 @@ func TestSharedPlans(t *testing.T) {
 	t.Run("new", func(t *testing.T) { checkPlans(t, s) })
 	for first := uint64(1); first < 2000; first += 500 {
 		succeed(t, s.Commit(t.Context(), newParts(first, 500)))
+		if first == 501 {
+			succeed(t, s.rotate(t.Context(), 1))
+		}
 	}
 	column(t, s.asks.db, "UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990")
 	t.Run("filled", func(t *testing.T) { checkPlans(t, s) })
@@ -132,15 +135,18 @@ func TestSharedPlans(t *testing.T) {
 }
 
 // sortsAll matches a sort of a scan or a join. Sorting the limited arms of a union is harmless.
-var sortsAll = regexp.MustCompile(`Sort Key: .*\n(.*Presorted.*\n)? *->  (Append\n *->  )?(Index|Nested)`)
+var sortsAll = regexp.MustCompile(`Sort\n *Sort Key: .*\n(.*Presorted.*\n)? *->  (Append\n *->  )?(Index|Nested)`)
 
 func checkPlans(t *testing.T, s *Store) {
+	parents := strings.NewReplacer(column(t, s.asks.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
+		FROM pg_inherits`)...) // the index of a partition goes by the name of its parent
 	check := func(query string, args []any, indexes ...string) {
 		t.Helper()
 		var plan string
 		succeed(t, s.snapshot(t.Context(), s.asks, func(q querier) error {
 			column(t, q, "PREPARE probe AS "+postgres.Translate(query))
-			plan = strings.Join(column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe(NULL"+strings.Repeat(", NULL", len(args)-1)+")"), "\n")
+			plan = strings.Join(column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(args)-1)+")"), "\n")
+			plan = parents.Replace(plan)
 			column(t, q, "DEALLOCATE probe")
 			return nil
 		}))
@@ -151,6 +157,7 @@ func checkPlans(t *testing.T, s *Store) {
 			}
 		}
 	}
+	groupQueries(t, s, func(query string, args []any, index string) { check(query, args, index) })
 	fail := []inspection.Verdict{inspection.Fail}
 	for _, c := range []struct {
 		index string
@@ -192,7 +199,7 @@ func checkPlans(t *testing.T, s *Store) {
 	const images = "SELECT * FROM results WHERE image_node = ?1 AND image_state = "
 	frames, _ := (&partRow{Part: inspection.Part{Serial: "x"}}).frames()
 	for query, index := range map[string]string{
-		"SELECT * FROM parts p " + latestRun + " LIMIT 1":       "parts_serial",
+		"SELECT * FROM parts p " + latestRun + " LIMIT 1":       "parts_current",
 		"SELECT * FROM parts p " + namedRun + " LIMIT 1":        "parts_run",
 		"SELECT * FROM " + frames + " ORDER BY r.received, r.n": "results_serial",
 		"SELECT * FROM results WHERE id = ?1":                   "results_id",

@@ -105,7 +105,7 @@ func TestListsWalkAnIndex(t *testing.T) {
 			}
 		}
 	}
-	for name, terms := range map[string]string{latestRun: "parts_serial (serial=? AND line=? AND station=?)", namedRun: "parts_run (run_id=? AND serial=? AND line=? AND station=?)"} {
+	for name, terms := range map[string]string{latestRun: "parts_current (serial=? AND line=? AND station=? AND superseded_by=?)", namedRun: "parts_run (run_id=? AND serial=? AND line=? AND station=?)"} {
 		if plan := explain(t, s, "SELECT p.n FROM parts p "+name+" LIMIT 1", []any{"a", "b", "c", "d"}[:strings.Count(name, "?")]); !strings.Contains(plan, terms) || strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("the run of a frame: got plan\n%swant %s", plan, terms)
 		}
@@ -227,7 +227,7 @@ func TestInsertsAreCheap(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	for query, trees := range map[string]int{insertResult: 13, insertJudgement: 1} {
+	for query, trees := range map[string]int{insertResult: 14, insertJudgement: 1} {
 		rows, err := s.asks.db.QueryContext(t.Context(), "EXPLAIN "+query, make([]any, strings.Count(query, "?"))...)
 		if err != nil {
 			t.Fatal(err)

@@ -35,7 +35,7 @@ func column(t *testing.T, q querier, query string) (values []string) {
 }
 
 func TestSchemasMatch(t *testing.T) {
-	const onlyShared = "'frame_keys'" // tables that SQLite does not need
+	const onlyShared = "'frame_keys', 'partitions', 'expired_images'" // tables that SQLite does not need
 	// results.changed only carries a CHECK.
 	lite := column(t, openOn(t, postgres.Config{}).asks.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')
@@ -47,9 +47,10 @@ func TestSchemasMatch(t *testing.T) {
 			CASE concat(data_type, collation_name) WHEN 'bigint' THEN 'INTEGER' WHEN 'textC' THEN 'TEXT'
 				WHEN 'bytea' THEN 'BLOB' WHEN 'double precision' THEN 'REAL' ELSE data_type END
 		FROM information_schema.columns
-		WHERE table_schema = current_schema AND table_name NOT IN ('goose_db_version', `+onlyShared+`)
+		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('goose_db_version', `+onlyShared+`)
 		UNION ALL SELECT 'index ' || indexname FROM pg_indexes
-		WHERE schemaname = current_schema AND indexname !~ '_p?key$' AND tablename NOT IN (`+onlyShared+`)`)
+		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$'
+			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`)
 	slices.Sort(lite)
 	slices.Sort(shared)
 	if diff := cmp.Diff(lite, shared); diff != "" || len(lite) == 0 {

@@ -101,6 +101,7 @@ func TestSharedWriters(t *testing.T) {
 				}
 				own, same := storetest.Entry(uint64(i+1)*rounds+seq, verdict), storetest.Entry(seq, inspection.Pass)
 				own.Frame.Serial, same.Frame.Serial, same.Judgement.Node = "ONE", "ONE", fmt.Sprint("n", i)
+				own.Image.XXH128, same.Image.XXH128 = fmt.Sprintf("%032x", own.Key.Seq), fmt.Sprintf("%032x", seq)
 				own.Received = same.Received // pages must order equal times too
 				if err := s.Commit(ctx, []inspection.Entry{own, same}); err != nil {
 					return err

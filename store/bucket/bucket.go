@@ -1,0 +1,142 @@
+// Package bucket keeps files in an S3-compatible bucket. It knows no result and no table of the store.
+package bucket
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+// ErrChecksum means that bytes do not have the SHA-256 that they should.
+var ErrChecksum = errors.New("the SHA-256 differs from the recorded one")
+
+// Config names a bucket.
+type Config struct {
+	URL             string // https://host[:port]/bucket[/prefix][?region=NAME]
+	CredentialsFile string // the access key and the secret key, one a line
+}
+
+// Validate checks the URL without connecting. The error never contains a secret.
+func (c Config) Validate() error {
+	_, _, err := c.parse()
+	return err
+}
+
+func (c Config) parse() (*url.URL, *Bucket, error) {
+	u, err := url.Parse(c.URL)
+	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
+		return nil, nil, errors.New("is not an HTTP URL: write it like https://s3.plant/bucket/prefix")
+	}
+	if u.User != nil {
+		return nil, nil, errors.New("contains credentials: move them to images.bucket_credentials_file")
+	}
+	if ip, _ := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && u.Hostname() != "localhost" && !ip.IsLoopback() {
+		return nil, nil, errors.New("would send images over the network unencrypted: use https")
+	}
+	var b Bucket
+	b.name, b.prefix, _ = strings.Cut(strings.Trim(u.Path, "/"), "/")
+	if err := s3utils.CheckValidBucketName(b.name); err != nil {
+		return nil, nil, fmt.Errorf("names no bucket (%w): write it like https://s3.plant/bucket/prefix", err)
+	}
+	return u, &b, nil
+}
+
+// Bucket is a client of one bucket. It retries nothing, and is safe for concurrent use.
+type Bucket struct {
+	client       *minio.Client
+	name, prefix string
+	closeIdle    func()
+}
+
+// Open reads the credentials. It does not connect, so a node starts while the bucket is unavailable.
+func Open(c Config) (*Bucket, error) {
+	u, b, err := c.parse()
+	if err != nil {
+		return nil, fmt.Errorf("images.bucket %w", err)
+	}
+	file, err := os.ReadFile(c.CredentialsFile)
+	if err != nil {
+		return nil, fmt.Errorf("read images.bucket_credentials_file: %w", err)
+	}
+	keys := strings.Fields(strings.TrimPrefix(string(file), "\ufeff"))
+	if len(keys) != 2 {
+		return nil, fmt.Errorf("%s does not hold two keys: write the access key and the secret key, one a line", c.CredentialsFile)
+	}
+	transport, err := minio.DefaultTransport(u.Scheme == "https")
+	if err != nil {
+		return nil, err
+	}
+	b.closeIdle = transport.CloseIdleConnections
+	b.client, err = minio.New(u.Host, &minio.Options{
+		Creds: credentials.NewStaticV4(keys[0], keys[1], ""), Secure: u.Scheme == "https",
+		Region: u.Query().Get("region"), Transport: transport, MaxRetries: 1,
+	})
+	return b, err
+}
+
+// Close closes idle connections.
+func (b *Bucket) Close() { b.closeIdle() }
+
+// limit bounds a request: ten seconds, and the transfer at 250 kB/s.
+func limit(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, 10*time.Second+time.Duration(size)*4*time.Microsecond)
+}
+
+func check(data []byte, want string) error {
+	if sum := sha256.Sum256(data); hex.EncodeToString(sum[:]) != want {
+		return ErrChecksum
+	}
+	return nil
+}
+
+// Put stores data, or returns ErrChecksum unless it has the hexadecimal SHA-256 sum.
+func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) error {
+	if err := check(data, sum); err != nil {
+		return err
+	}
+	ctx, cancel := limit(ctx, int64(len(data)))
+	defer cancel()
+	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)),
+		minio.PutObjectOptions{SendContentMd5: true, DisableMultipart: true}) // an aborted upload leaves nothing
+	return err
+}
+
+// Get returns an object of size bytes, or ErrChecksum unless it has the hexadecimal SHA-256 sum.
+func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) ([]byte, error) {
+	ctx, cancel := limit(ctx, size)
+	defer cancel()
+	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, path.Join(b.prefix, name), minio.GetObjectOptions{})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = body.Close() }()
+	data, err := io.ReadAll(io.LimitReader(body, size+1))
+	if err == nil {
+		err = check(data, sum)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
+// Remove deletes an object. A missing one is no error.
+func (b *Bucket) Remove(ctx context.Context, name string) error {
+	ctx, cancel := limit(ctx, 0)
+	defer cancel()
+	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
+}

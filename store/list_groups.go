@@ -1,0 +1,127 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// An index for each of line, station, product and recipe would cost every frame eight more index entries. Three do: a
+// list finds the groups of a composite index that match (a skip scan), and merges one ordered walk of each.
+
+// maxGroups bounds the merged walks. A filter that matches more is checked row by row.
+const maxGroups = 128
+
+// groupIndex is an index over some columns and then the order of a page.
+type groupIndex struct {
+	from    string     // table and index
+	where   string     // the condition of a partial index, else TRUE
+	columns []string   // the leading ones
+	values  [][]string // that the filter allows for each; none: any
+}
+
+// given returns a filter's value, or the alternatives where it is empty.
+func given(value string, otherwise ...string) []string {
+	if value != "" {
+		return []string{value}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(otherwise)))
+}
+
+// rare reports whether a filter leaves out PASS. Then the index of verdicts is the shorter walk.
+func rare(verdicts []inspection.Verdict) bool {
+	return len(verdicts) > 0 && !slices.Contains(verdicts, inspection.Pass)
+}
+
+func resultGroups(q inspection.Query) *groupIndex {
+	switch lines := given(q.Line, q.Lines...); {
+	case rare(q.Verdicts) || q.Simulated == inspection.SimulatedOnly:
+	case q.Recipe != "" || q.Product != "":
+		return &groupIndex{"results r INDEXED BY results_recipe", "TRUE", []string{"r.recipe", "r.product"},
+			[][]string{given(q.Recipe), given(q.Product)}}
+	case len(lines) > 0 || q.Station != "" || q.Camera != "":
+		return &groupIndex{"results r INDEXED BY results_camera", "TRUE", []string{"r.line", "r.station", "r.camera"},
+			[][]string{lines, given(q.Station), given(q.Camera)}}
+	}
+	return nil
+}
+
+func partGroups(q inspection.PartQuery) *groupIndex {
+	switch lines := given(q.Line, q.Lines...); {
+	case rare(q.Verdicts):
+	case q.Recipe != "" || q.Product != "":
+		return &groupIndex{"parts p INDEXED BY parts_recipe", "p.run > 0", []string{"p.recipe", "p.product"},
+			[][]string{given(q.Recipe), given(q.Product)}}
+	case len(lines) > 0 || q.Station != "":
+		return &groupIndex{"parts p INDEXED BY parts_station", "p.run > 0", []string{"p.line", "p.station"},
+			[][]string{lines, given(q.Station)}}
+	}
+	return nil
+}
+
+// match returns the condition for a group or its prefix, and adds the arguments to s.
+func (g *groupIndex) match(s *selection, prefix []string) string {
+	terms := []string{g.where}
+	for i, v := range prefix {
+		terms = append(terms, g.columns[i]+" = "+s.arg(v))
+	}
+	return strings.Join(terms, " AND ")
+}
+
+// distinct writes the query for the values of the column after a prefix, one seek for each. It leaves out values that
+// do not occur with the value that the filter names for the column after that.
+func (g *groupIndex) distinct(prefix []string) (string, []any) {
+	var s selection
+	i := len(prefix)
+	column, from := g.columns[i], " FROM "+g.from+" WHERE "+g.match(&s, prefix)
+	keep := "d.v IS NOT NULL"
+	if i+1 < len(g.columns) && len(g.values[i+1]) == 1 {
+		keep = fmt.Sprintf("(SELECT 1%s AND %s = d.v AND %s = %s LIMIT 1) = 1", from, column, g.columns[i+1], s.arg(g.values[i+1][0]))
+	}
+	query := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
+		UNION ALL SELECT (SELECT %[1]s%[2]s AND %[1]s > d.v ORDER BY %[1]s LIMIT 1) FROM d WHERE d.v IS NOT NULL)
+		SELECT v FROM d WHERE %[3]s LIMIT %[4]s`, column, from, keep, s.arg(maxGroups+1))
+	return query, s.args
+}
+
+// byGroups returns a selection of the same rows that walks the matching groups, or s itself where no index has them.
+func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err error) {
+	g := s.groups
+	if g == nil {
+		return s, nil
+	}
+	groups := [][]string{nil}
+	for i := range g.columns {
+		var longer [][]string
+		for _, prefix := range groups {
+			values := g.values[i]
+			if len(values) == 0 {
+				query, args := g.distinct(prefix)
+				if values, err = readAll(ctx, q, scanValue[string], query, args...); err != nil {
+					return nil, err
+				}
+			}
+			for _, v := range values {
+				longer = append(longer, append(slices.Clip(prefix), v))
+			}
+			if len(longer) > maxGroups {
+				return s, nil
+			}
+		}
+		groups = longer
+	}
+	s = s.fork()
+	if len(groups) == 0 {
+		s.terms = append(s.terms, "1 = 0")
+		return s, nil
+	}
+	s.terms = []string{rowByRow(append(s.terms, "("+strings.Join(s.arms, " OR ")+")")...)}
+	s.from, s.arms = g.from, nil
+	for _, group := range groups {
+		s.arms = append(s.arms, g.match(s, group))
+	}
+	return s, nil
+}

@@ -1,0 +1,232 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// The shared database is partitioned by periods of recording. See ADR 0035 and migrations/postgres/00002_partitions.sql.
+
+const (
+	// partitionsKept is how many periods retention spans. Each partition adds an index search to every look-up.
+	partitionsKept = 8
+	// defaultPeriodDays is the period where results are kept for ever.
+	defaultPeriodDays = 180
+	// heldBatch is how many new results one query of held_results looks through.
+	heldBatch = 5000
+	// briefly makes maintenance give way to a long query or a backup, since all nodes wait behind it.
+	briefly = "SET LOCAL lock_timeout = '200ms'"
+)
+
+// bounds are the ends of what the shared database holds.
+type bounds struct {
+	next    uint64             // the first revision that no partition has room for
+	horizon inspection.Instant // results from before it may have been deleted; 0: none were
+}
+
+const selectBounds = "SELECT max(next), coalesce(max(closed_instant) FILTER (WHERE first = 0), 0) FROM partitions"
+
+func (t *tx) readBounds() error {
+	return t.w.conn.QueryRowContext(t.ctx, selectBounds).Scan(&t.bounds.next, &t.bounds.horizon)
+}
+
+// ensurePartition makes room for the current revision, so that recording never depends on maintenance.
+func (t *tx) ensurePartition() error {
+	if !t.w.shared || t.revision < t.bounds.next {
+		return nil
+	}
+	if _, err := t.exec("SELECT add_partition(?1, ?2, ?3)", t.revision, t.w.wall().UnixMicro(), int64(t.w.timeline.now())); err != nil {
+		return err
+	}
+	return t.readBounds()
+}
+
+// doubtExpired keeps a new frame from passing if it is so old that a later FAIL of its part may have been deleted.
+func (t *tx) doubtExpired(it *item, now time.Time) error {
+	if t.bounds.horizon == 0 || t.member(it, it.Frame, now).at.Taken >= t.bounds.horizon {
+		return nil
+	}
+	j, err := encodeJudgement(inspection.Judgement{
+		Role: inspection.RoleDuplicate, Verdict: inspection.Undetermined, Source: inspection.SourceRule, Reason: inspection.ReasonExpired,
+		Detail: "the image is older than retention.days, so a later result of the part may be deleted: measure the part again",
+		Recipe: it.Judgement.Recipe, Node: it.Judgement.Node, At: it.Judgement.At,
+	})
+	if err != nil {
+		return err
+	}
+	r, err := t.find(it.id)
+	if err != nil {
+		return err
+	}
+	return t.appendJudgement(r, j)
+}
+
+// number runs a query for one integer; 0 where there is no row.
+func (s *Store) number(ctx context.Context, query string, args ...any) (n int64, err error) {
+	err = s.snapshot(ctx, s.own, func(q querier) error {
+		found, err := readAll(ctx, q, scanValue[int64], query, args...)
+		if len(found) > 0 {
+			n = found[0]
+		}
+		return err
+	})
+	return n, err
+}
+
+// rotate begins a new partition if the newest one had a result by a revision.
+func (s *Store) rotate(ctx context.Context, revision int64) error {
+	next, err := s.number(ctx, "SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= ?1)", revision)
+	if err != nil || next == 0 {
+		return err
+	}
+	return s.w.transact(ctx, func(t *tx) error {
+		if t.bounds.next != uint64(next) {
+			return nil // another node was first
+		}
+		if _, err := t.exec(briefly); err != nil {
+			return err
+		}
+		t.revision = max(t.revision, t.bounds.next-1)
+		_, err := t.next()
+		return err
+	})
+}
+
+// heldResults returns the results below a bound that must stay, as far as the changes before upTo go. It takes no lock.
+func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upTo int64, err error) {
+	held, upTo = []int64{}, bound
+	for last := false; !last; {
+		from := upTo
+		if upTo, err = s.number(ctx, "SELECT n FROM results WHERE n >= ?1 ORDER BY n LIMIT 1 OFFSET ?2", from, heldBatch); err == nil && upTo == 0 {
+			last = true
+			upTo, err = s.number(ctx, "SELECT revision + 1 FROM changes WHERE one = 1")
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		if err := s.snapshot(ctx, s.asks, func(q querier) error {
+			more, err := readAll(ctx, q, scanValue[int64], "SELECT held_results(?1, ?2, ?3)", bound, from, upTo)
+			held = append(held, more...)
+			return err
+		}); err != nil {
+			return nil, 0, err
+		}
+	}
+	return held, upTo, nil
+}
+
+// detach takes the results below a bound out of the database, all at once. The held ones stay, and those that the
+// changes from a revision on hold.
+func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int64) error {
+	list, err := json.Marshal(held)
+	if err != nil {
+		return err
+	}
+	return s.w.transact(ctx, func(t *tx) error {
+		if _, err := t.exec(briefly); err != nil {
+			return err
+		}
+		_, err := t.exec("SELECT detach_partitions(?1, ARRAY(SELECT value FROM json_each(?2) l UNION SELECT held_results(?1, ?3, ?4)))",
+			bound, string(list), since, int64(math.MaxInt64))
+		return err
+	})
+}
+
+// dropDetached finishes what detach began, on any node and after any interruption.
+func (s *Store) dropDetached(ctx context.Context) error {
+	for {
+		if id, err := s.number(ctx, "SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1"); err != nil || id == 0 {
+			return err
+		}
+		if err := s.w.transact(ctx, func(t *tx) error {
+			_, err := t.exec("SELECT clean_partition()")
+			return err
+		}); err != nil {
+			return err
+		}
+		if _, err := s.asks.db.ExecContext(ctx, "SELECT drop_partitions()"); err != nil {
+			return err
+		}
+	}
+}
+
+// expireResults begins a partition when a period is over, and drops those that are older than ResultDays.
+func (im *Images) expireResults(ctx context.Context) error {
+	s, ages := im.store, im.partitionAges.Load()
+	if ages == nil || im.clockInDoubt.Load() {
+		return nil
+	}
+	if err := s.rotate(ctx, ages.period.revision); err != nil {
+		return fmt.Errorf("begin a partition: %w", err)
+	}
+	// A partition was closed by the time that the next one had begun.
+	bound, err := s.number(ctx, `SELECT next FROM partitions WHERE first > 0 AND cleaned IS NULL AND closed < ?2
+		AND next <= (SELECT max(first) FROM partitions WHERE first <= ?1) ORDER BY next DESC LIMIT 1`, ages.kept.revision, ages.kept.wall)
+	if err != nil {
+		return err
+	}
+	if bound != 0 {
+		held, upTo, err := s.heldResults(ctx, bound)
+		if err != nil || im.clockInDoubt.Load() {
+			return err
+		}
+		if err := s.detach(ctx, bound, held, upTo); err != nil {
+			return fmt.Errorf("detach old partitions, which a backup or a long query delays: %w", err)
+		}
+		im.log.Info("old results are deleted", "days", im.cfg.ResultDays, "below_number", bound)
+	}
+	if err := s.dropDetached(ctx); err != nil {
+		return fmt.Errorf("drop old partitions: %w", err)
+	}
+	for _, name := range s.names {
+		if err := im.removeExpiredFiles(ctx, name); err != nil {
+			return fmt.Errorf("remove the images of deleted results: %w", err)
+		}
+	}
+	return nil
+}
+
+// retainResults is the goroutine of expireResults. That may take minutes, for which a full disk cannot wait.
+func (im *Images) retainResults(ctx context.Context) {
+	for wait := im.cfg.RetainEvery; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		wait = im.cfg.RetainEvery
+		if err := im.expireResults(ctx); err != nil && ctx.Err() == nil {
+			wait *= 15
+			im.log.Error("retention of results failed: it is tried again", "error", err, "again_in", wait)
+		}
+	}
+}
+
+func (im *Images) removeExpiredFiles(ctx context.Context, node string) error {
+	for s := im.store; ; {
+		refs, err := readAll(ctx, s.own.db, scanValue[string], "SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2", node, shedBatch)
+		if err != nil || len(refs) == 0 {
+			return err
+		}
+		for _, ref := range refs {
+			if err := im.root.Remove(ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+		list, err := json.Marshal(refs)
+		if err != nil {
+			return err
+		}
+		if _, err := s.own.db.ExecContext(ctx, "DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))",
+			node, string(list)); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store"
+	"github.com/assay-vision/assay/store/pgtest"
+	"github.com/assay-vision/assay/store/storetest"
+)
+
+// shot is a frame of a run that is taken now.
+func shot(seq uint64, serial, run string, v inspection.Verdict) inspection.Entry {
+	e := storetest.Entry(seq, v)
+	e.Frame.Serial, e.Frame.RunID, e.Frame.Capture.Received = serial, run, time.Now()
+	e.Image.XXH128 = fmt.Sprintf("%032x", seq)
+	return e
+}
+
+// wantPassage checks for each serial whether its deciding run may pass.
+func wantPassage(t *testing.T, s *store.Store, want bool, serials ...string) {
+	t.Helper()
+	for _, serial := range serials {
+		p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
+		if got := inspection.MayPass(&p, inspection.PassageTerms{}); err != nil || got.Yes != want {
+			t.Errorf("%s: got %+v, %v; want yes: %v", serial, got, err, want)
+		}
+	}
+}
+
+func wantNumber(t *testing.T, s *store.Store, want int64, queries ...string) {
+	t.Helper()
+	for _, query := range queries {
+		if got, err := s.NumberForTest(t.Context(), "SELECT "+query); err != nil || got != want {
+			t.Errorf("%s: got %d, %v; want %d", query, got, err, want)
+		}
+	}
+}
+
+// age lets days go by, and checks how many results are left.
+func (n *agingNode) age(days time.Duration, results int64) {
+	n.t.Helper()
+	n.run(time.Hour)
+	n.run(days * aDay)
+	n.left(results)
+}
+
+func (n *agingNode) left(results int64) {
+	n.t.Helper()
+	noError(n.t, n.im.ExpireResultsForTest(n.t.Context()))
+	wantNumber(n.t, n.s, results, "count(*) FROM results", "count(*) FROM frame_keys", "count(DISTINCT result) FROM judgements",
+		"CAST(sum(results) AS BIGINT) FROM tallies")
+}
+
+func TestRetentionDropsWholeParts(t *testing.T) {
+	s3, db, ctx := newS3Server(t), pgtest.Database(t), t.Context()
+	a := newAgingNode(t, db, "a", store.ImagesConfig{ResultDays: 80})
+	b := newAgingNode(t, db, "b", store.ImagesConfig{Bucket: s3.cfg})
+	const pass, fail = inspection.Pass, inspection.Fail
+	late, tooLate := shot(1, "LATE", "0", pass), shot(2, "OLD", "0", pass)
+	tooLate.Frame.Capture.Age = 100 * aDay
+	b.keep(3, "OLD", fail)
+	b.syncBucket()
+	file := filepath.Join(b.dir, "images", b.ref(3))
+	record(t, a.s, shot(4, "OLD-GOOD", "1", pass), shot(5, "SPLIT", "1", pass), shot(6, "SPLIT", "1", fail),
+		shot(7, "", "unread", pass), shot(8, "", "unread", fail), shot(9, "LATE", "1", fail), shot(10, "REPAIRED", "1", fail))
+	a.age(10, 8)
+	late.Part.Views = []string{"top", "bottom"} // incomplete, so that the old FAIL is not written again
+	late.Frame.View = "bottom"
+	record(t, a.s, late, shot(11, "SPLIT", "1", pass), shot(12, "", "unread", pass), shot(13, "REPAIRED", "2", pass),
+		shot(14, "NEW", "1", pass))
+	a.age(79, 13)
+	a.advance(400*aDay, 2*aDay) // the clock is in doubt
+	a.left(13)
+	a.age(0, 11)
+	wantNumber(t, a.s, 4, "count(*) FROM called_defects")
+	wantNumber(t, a.s, 0, "count(*) FROM parts WHERE serial LIKE 'OLD%'", "count(to_regclass('results_1'))")
+	record(t, a.s, shot(15, "LATE", "0", pass), tooLate, shot(16, "OLD-GOOD", "1", pass))
+	wantPassage(t, a.s, false, "SPLIT", "LATE", "OLD")
+	wantPassage(t, a.s, true, "REPAIRED", "NEW", "OLD-GOOD")
+
+	noError(t, b.im.ExpireResultsForTest(ctx))
+	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the other node's image of a deleted result: got %v, want it removed", err)
+	}
+	b.syncBucket()
+	s3.holds(t, 0)
+
+	a.age(10, 14)
+	a.age(81, 0) // what was carried over goes with what held it
+	wantNumber(t, a.s, 0, "count(*) FROM parts", "CAST(sum(bytes) AS BIGINT) FROM tallies")
+}
