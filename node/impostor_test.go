@@ -4,18 +4,21 @@ package node_test
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/client_golang/prometheus"
@@ -91,10 +94,14 @@ func (p *pretender) reached(t *testing.T) bool {
 
 // A process that gets into the gossip is never called, so it can hand over neither a key nor a verdict.
 func TestImpostor(t *testing.T) {
-	web := httptest.NewTLSServer(nil) // for its certificate, which is that of any web server on 127.0.0.1
-	web.Close()
+	// The certificate of some other server of the plant: trusted, valid for every use, but without a node's name.
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	noError(t, err)
+	template := &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(24 * time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	noError(t, err)
 	plantCA := filepath.Join(t.TempDir(), "plant.crt")
-	noError(t, os.WriteFile(plantCA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))
+	noError(t, os.WriteFile(plantCA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
 	foreign, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "x"}, slog.New(slog.DiscardHandler))
 	noError(t, err)
 	for name, tc := range map[string]struct {
@@ -103,7 +110,7 @@ func TestImpostor(t *testing.T) {
 	}{
 		"plant CA": {
 			func(c *node.Config) { c.Access.Require, c.TLS.ClientCA = "always", plantCA },
-			credentials.NewServerTLSFromCert(&web.TLS.Certificates[0]),
+			credentials.NewServerTLSFromCert(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}),
 		},
 		"local plain":  {func(*node.Config) {}, insecure.NewCredentials()},
 		"local own CA": {func(*node.Config) {}, credentials.NewTLS(foreign.Server())},

@@ -198,7 +198,7 @@ func (s *Server) meterHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if conn, _ := r.Context().Value(connKey{}).(*meteredConn); conn.anonymous() {
 			if _, valid, err := s.identifyRequest(r); err == nil && valid != nil {
-				conn.promote(valid)
+				conn.promote(valid) //nolint:contextcheck // the credential outlives the request
 			} else {
 				end := conn.beginCall()
 				defer end()
