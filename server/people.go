@@ -32,7 +32,8 @@ func (s *Server) routePeople(mux *router) {
 			s.deps.Access.LogOut(cookie.Value)
 		}
 		setSession(w, "", -1)
-		w.Header().Set("Clear-Site-Data", `"cache", "storage"`) // pictures are kept for a year, and a station is shared
+		// Not "storage": it holds dispositions that are still to be sent.
+		w.Header().Set("Clear-Site-Data", `"cache"`) // pictures are kept for a year, and a station is shared
 		w.WriteHeader(http.StatusNoContent)
 	})
 	mux.HandleFunc("GET /v1/me", func(w http.ResponseWriter, r *http.Request) {

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { ListResults } from '../src/wire.ts'
-import { patience, startBrowser } from './demo.ts'
+import { patience, press, startBrowser } from './demo.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-access-')), data = join(dir, 'data')
 const assay = (args: string[], input = '') =>
@@ -32,7 +32,7 @@ beforeAll(async () => {
   })
   const pictures = readdirSync(join(dir, 'set/images')).filter(f => f.endsWith('.jpg')).map(f => join(dir, 'set/images', f))
   for (const line of ['L3', 'L4']) assay(['stream', '--recipe', 'rendered-detect', '--reference', 'test-p00', '--line', line, ...pictures])
-  assay(['users', 'add', 'anna', '--role', 'reviewer', '--line', 'L3'], 'correct horse\n')
+  for (const name of ['anna', 'li']) assay(['users', 'add', name, '--role', 'reviewer', '--line', 'L3'], 'correct horse\n')
 }, patience)
 afterAll(async () => {
   await browser?.close()
@@ -69,11 +69,10 @@ test('a person logs in, sees his line alone, and logs out', { timeout: patience 
     expect((await asked(`/v1/results/${other.id}${what}`)).status).toBe(404)
   }
 
-  // What is decided is recorded under the name of who is logged in, whatever the page says.
+  // Nobody decides under another name.
   const words = JSON.stringify({ operator: 'somebody else', words: [{ id: 'w1', kind: 'judged_good' }] })
   const said = await asked(`/v1/results/${own.id}/dispositions`, { method: 'POST', body: words })
-  expect(said.text).toContain('"anna"')
-  expect(said.text).not.toContain('somebody else')
+  expect(said.status).toBe(403)
 
   await page.locator('button.me').click()
   await page.getByRole('button', { name: 'Log out' }).click()
@@ -97,5 +96,41 @@ test('another site can neither read nor act for who is logged in', { timeout: pa
   expect((await answered).status()).toBe(403)
   elsewhere.close()
   expect((await context.request.get(`${address}v1/me`)).status()).toBe(200)
+  await context.close()
+})
+
+test('a waiting decision outlasts a logout, and is sent by its author alone', { timeout: patience }, async () => {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true })
+  context.setDefaultTimeout(patience)
+  const page = await context.newPage()
+  const login = async (name: string) => {
+    await page.getByPlaceholder('Name').fill(name)
+    await page.getByPlaceholder('Password').fill('correct horse')
+    await page.keyboard.press('Enter')
+  }
+  const logout = async () => {
+    await page.getByRole('button', { name: 'Log out' }).click()
+    await page.getByPlaceholder('Password').waitFor()
+  }
+  const recorded = async () => ((await (await context.request.get(`${address}v1/results`)).json() as Partial<ListResults>).results ?? [])
+    .flatMap(r => r.dispositions.map(d => `${d.kind} by ${d.operator}`)).sort()
+  await page.route('**/dispositions', r => r.abort())
+  await page.goto(`${address}?lang=en`)
+  await login('anna')
+  await press(page, 'Shift+KeyD')
+  await page.locator('button.me').click()
+  await page.getByText('Decisions not recorded yet: 1.').waitFor()
+  await logout()
+  await page.unroute('**/dispositions')
+
+  await login('li')
+  await page.getByText('Decisions by anna not recorded yet: 1.').waitFor()
+  await press(page, 'ArrowDown', 'KeyS')
+  await expect.poll(recorded, { timeout: patience }).toEqual(['inconclusive by li'])
+  await page.locator('button.me').click()
+  await logout()
+
+  await login('anna')
+  await expect.poll(recorded, { timeout: patience }).toEqual(['inconclusive by li', 'judged_bad by anna'])
   await context.close()
 })

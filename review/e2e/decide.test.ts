@@ -3,7 +3,7 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Result } from '../src/wire.ts'
-import { listed, newPage, patience, startDemo, type Demo } from './demo.ts'
+import { listed, newPage, patience, press, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo
 /** More for figures of a whole shift: REVIEW_BOARDS=200 scripts/web.sh e2e decide. */
@@ -18,7 +18,7 @@ test('a defect that was missed is drawn, named and recorded, and can be taken ba
   await page.locator('.pic img').first().waitFor()
   const serial = await page.getByTestId('serial').textContent(), stored = async () => (await listed(demo, `serial=${serial}`)).results[0]
   const pane = (await page.locator('.pane').first().boundingBox())!, x = pane.x + pane.width / 2, y = pane.y + pane.height / 2
-  await page.keyboard.press('e')
+  await press(page, 'e')
   await page.mouse.move(x - 60, y - 40)
   await page.mouse.down()
   await page.mouse.move(x, y)
@@ -26,7 +26,7 @@ test('a defect that was missed is drawn, named and recorded, and can be taken ba
   await page.mouse.up()
   await page.getByText('What was missed?').waitFor()
   const name = (await page.locator('.classes button').nth(1).textContent())!
-  await page.keyboard.press('2')
+  await press(page, '2')
   await page.locator('.missed').waitFor()
   await page.locator('.words').getByText(name.replace(/^2\s*/, '')).waitFor()
 
@@ -39,7 +39,7 @@ test('a defect that was missed is drawn, named and recorded, and can be taken ba
   expect(Math.abs(box.y1 + box.y2 - chosen.y1 - chosen.y2)).toBeLessThan(4)
   expect((box.x2 - box.x1) / (box.y2 - box.y1)).toBeCloseTo(1.5, 1)
 
-  await page.keyboard.press('u')
+  await press(page, 'u')
   await expect.poll(async () => (await stored()).dispositions.map(d => d.kind), { timeout: patience }).toEqual(['escape', 'withdrawn'])
   await page.context().close()
 })
@@ -66,17 +66,17 @@ test('all boards of the demo are decided by keyboard', { timeout: patience }, as
       await shows(page, 'left', total - board - 1)
       await page.reload()
       await shows(page, 'left', total - board - 1)
-      await page.keyboard.press('u')
+      await press(page, 'u')
       await shows(page, 'left', total - board)
       expect(await page.getByTestId('serial').textContent()).toBe(serial)
-      await page.keyboard.press(words.at(-1) === 'real' ? 'd' : 'f')
+      await press(page, words.at(-1) === 'real' ? 'd' : 'f')
     }
     meant.set(serial, words)
   }
   await page.getByText('Nothing to decide').waitFor()
   await expect.poll(async () => (await listed(demo, 'open=true')).left, { timeout: patience }).toBe(0)
   const decisions = [...meant.values()].flat().length, seconds = (performance.now() - began) / 1000
-  console.log(`${total} of ${boards} boards had ${decisions} decisions: ${(keys / decisions).toFixed(2)} keys and ${(seconds / decisions).toFixed(2)} s each, without a person's time to look`)
+  console.log(`${total} of ${boards} boards had ${decisions} decisions: ${(keys / decisions).toFixed(2)} keys and ${(seconds / decisions).toFixed(2)} s each, with the shortest look that the page allows`)
 
   const { results } = await listed(demo, 'page_size=1000')
   for (const r of results.filter(r => meant.has(r.frame!.serial))) {
@@ -103,7 +103,7 @@ async function decide(page: Page): Promise<{ serial: string; words: string[] }> 
     words.push(real ? 'real' : 'false_call')
     // The page runs ahead of a slow node by five words at most: then a key says so, and is pressed again.
     await expect.poll(async () => {
-      await page.keyboard.press(real ? 'd' : 'f')
+      await press(page, real ? 'd' : 'f')
       keys++
       return page.getByRole('status').filter({ hasText: 'has not recorded' }).count()
     }, { timeout: patience }).toBe(0)

@@ -4,6 +4,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core'
+import { quiet } from '../src/scanner.ts'
+import { dwell } from '../src/sight.ts'
 import type { ListResults } from '../src/wire.ts'
 
 /** For what hangs: a busy machine is slow, and that is no fault. Milliseconds. */
@@ -73,3 +75,21 @@ export async function newPage(demo: Demo, name = '', options: BrowserContextOpti
 }
 
 export const listed = async (demo: Demo, query: string) => await (await fetch(`${demo.address}v1/results?${query}`)).json() as ListResults
+
+/** Waits, by the page's own clock, until its picture has been on the screen for long enough to decide. */
+export const look = (page: Page) => page.waitForFunction(dwell => {
+  const { picture, since } = document.querySelector('footer')?.dataset ?? {}
+  return picture !== 'loading' && performance.now() > Number(since) + dwell + 20 && !!document.querySelector('.me')
+}, dwell)
+
+/** Returns when a key that was held back has had its effect: timers run in order, however busy the machine is. */
+export const settle = (page: Page) => page.evaluate(ms => new Promise(done => setTimeout(() => requestAnimationFrame(done), ms)), quiet + 20)
+
+/** Presses keys as a person does: each after a look, and alone. */
+export async function press(page: Page, ...keys: string[]): Promise<void> {
+  for (const key of keys) {
+    await look(page)
+    await page.keyboard.press(key)
+    await settle(page)
+  }
+}

@@ -1,6 +1,6 @@
 // The pictures of docs/review.md: scripts/web.sh pictures.
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { newPage, patience, startDemo, type Demo } from './demo.ts'
+import { newPage, patience, press, startDemo, type Demo } from './demo.ts'
 
 const folder = process.env.REVIEW_PICTURES
 
@@ -16,7 +16,7 @@ describe.skipIf(!folder)('pictures', () => {
     const page = await newPage(demo, who, { viewport: { width: 1440, height: 900 } })
     await page.goto(`${demo.address}?${query}`)
     await page.locator('.def').first().waitFor()
-    for (const key of keys) await page.keyboard.press(key)
+    await press(page, ...keys)
     await page.waitForLoadState('networkidle')
     await page.screenshot({ path: `${folder}/${name}.png` })
   })

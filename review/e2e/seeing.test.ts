@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { listed, newPage, patience, startDemo, type Demo } from './demo.ts'
+import { listed, look, newPage, patience, press, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo
 beforeAll(async () => { demo = await startDemo(6) }, patience)
@@ -27,8 +27,10 @@ test('a board of 128 megapixels is seen by its tiles', { timeout: patience }, as
   await page.locator('.item').last().click()
   await expect.poll(() => page.getByTestId('serial').textContent(), { timeout: patience }).toBe('LARGE')
   await expect.poll(() => tiles.length, { timeout: patience }).toBeGreaterThan(0)
-  await page.keyboard.press('KeyZ')
+  await press(page, 'KeyZ')
   await expect.poll(() => tiles.some(t => t.startsWith('14/')), { timeout: patience }).toBe(true)
+  await look(page)
+  expect(await page.locator('footer').getAttribute('data-picture')).not.toBe('missing')
 
   const pane = (await page.locator('.pane').first().boundingBox())!
   await page.mouse.move(pane.x + 300, pane.y + 300)

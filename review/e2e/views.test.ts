@@ -5,7 +5,7 @@ import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { texts, type Language, type Text } from '../src/text.ts'
 import type { Result } from '../src/wire.ts'
-import { listed, newPage, patience, startDemo, type Demo } from './demo.ts'
+import { listed, look, newPage, patience, press as pressKeys, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo, boards: Result[]
 beforeAll(async () => {
@@ -39,14 +39,19 @@ const white = Buffer.from('iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAAAAAA6fptVAAAACklEQ
 /** Draws a box in the middle of the board. */
 async function drawBox(p: Page): Promise<void> {
   const { x, y, width, height } = (await p.locator('.pane').first().boundingBox())!
-  await p.keyboard.press('KeyE')
+  await pressKeys(p, 'KeyE')
+  await p.locator('.drawing').waitFor()
   await p.mouse.move(x + width / 3, y + height / 3)
   await p.mouse.down()
   await p.mouse.move(x + width / 2, y + height / 2)
   await p.mouse.up()
 }
 
-const press = (...keys: string[]) => async (p: Page) => { for (const k of keys) await p.keyboard.press(k) }
+const press = (...keys: string[]) => (p: Page) => pressKeys(p, ...keys)
+
+const withEscape = () => changed(r => {
+  r.dispositions = [{ id: 'w', kind: 'escape', judgement: 0, defectId: 0, operator: 'Anna', comment: 'under the clamp', at: null, of: '', class: '', code: '', box: null }]
+})
 
 const views: View[] = [
   { name: 'a board', says: t => [t.false_call, t.real] },
@@ -98,11 +103,24 @@ const views: View[] = [
   { name: 'a node that does not judge', node: p => p.route('**/readyz', r => json(r, { ready: false, reasons: ['draining'] }, 503)), says: t => [t.notReadyLong, 'draining', t.notReadyNext] },
   {
     name: 'a node that is gone, with a word on its way', says: t => [t.awayNext, t.sending(1)],
-    async act(p) { await p.context().setOffline(true); await p.keyboard.press('KeyF') },
+    async act(p) { await look(p); await p.context().setOffline(true); await pressKeys(p, 'KeyF') },
   },
   {
     name: 'a word that the node refuses', act: press('KeyF'), says: t => [t.refused(1), 'no such defect', t.again],
     node: p => p.route('**/dispositions', r => json(r, { message: 'no such defect' }, 400)),
+  },
+  { name: 'conflict: overruling', node: p => answers(p, withEscape()), act: press('Shift+KeyF'), says: t => [t.overrule, t.keepTheirs] },
+  {
+    name: 'conflict: a stale decision', act: press('KeyF'), says: t => [t.stale, t.staleNext],
+    async node(p) { await answers(p, withEscape()); await p.route('**/dispositions', r => json(r, { message: 'stale' }, 412)) },
+  },
+  {
+    name: 'conflict: unsent decisions at a logout', says: t => [t.unsent(1), t.ofOther(1, 'Wang')],
+    async node(p) {
+      await p.route('**/v1/me', r => json(r, { name: 'anna', role: 'reviewer', lines: [] }))
+      await p.addInitScript(() => localStorage.setItem('assay.word.1', JSON.stringify({ id: '1', board: 'b', operator: 'Wang', words: [{ kind: 'real' }] })))
+    },
+    async act(p) { await pressKeys(p, 'KeyF'); await p.locator('.me').click() },
   },
   { name: 'new boards', says: t => [t.arrived(2)], async act(p) { await answers(p, [...changed(() => {}), ...changed(r => { r.id += 'x' }).slice(0, 2)]) } },
 ]
@@ -118,6 +136,7 @@ test.each(views)('$name', { timeout: patience }, async view => {
     await page.locator('.def, .idle h1, .strip p').first().waitFor()
     await view.act?.(page)
     for (const words of view.says?.(texts[language]) ?? []) await page.getByText(words).first().waitFor()
+    if (process.env.REVIEW_SCREENSHOTS) await page.screenshot({ path: `${process.env.REVIEW_SCREENSHOTS}/${view.name} ${language}.png` })
     // Legacy mode spares a second page for frames, which ours has none of: half the time.
     const { violations } = await new AxeBuilder({ page }).setLegacyMode(true).analyze()
     found.push(...violations.flatMap(v => v.nodes.map(n => `${language}, ${theme}: ${v.id}: ${n.target} ${n.failureSummary}`)), ...await page.evaluate(small))
@@ -153,6 +172,7 @@ test('all of it works by touch', { timeout: patience }, async () => {
   await page.goto(`${demo.address}?lang=en`)
   await page.locator('.def').nth(1).tap()
   await page.locator('.def[aria-current=true]:nth-child(2)').waitFor()
+  await look(page)
   await page.getByRole('button', { name: 'F False call' }).tap()
   await expect.poll(() => said[0], { timeout: patience }).toBe('false_call')
   await page.locator('.item').nth(2).tap()

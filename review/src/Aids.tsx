@@ -11,7 +11,7 @@ export function ScaleBar({ board, look }: { board: Board; look: Look }) {
   const scales = station.recipeOf(board)?.pxPerMm ?? {}, pxPerMm = scales[board.result.frame?.view ?? ''] ?? scales['*']
   if (!pxPerMm) return null
   const { mm, width } = scaleBar(pxPerMm, look.view.zoom)
-  return <span className="scale">{mm} mm<i style={{ width }} /></span>
+  return <span key={mm} className="scale">{mm} mm<i style={{ width }} /></span>
 }
 
 /** The whole board, small: all its defects, and which part of it is in view. A click looks there. */

@@ -1,9 +1,10 @@
 import { memo, useEffect, useMemo, useState, useSyncExternalStore } from 'react'
 import { Banner } from './Banner.tsx'
+import { OverruleDialog, StaleDialog } from './Conflicts.tsx'
 import { StationContext, type Shared } from './context.ts'
 import { Help, LoginDialog, LogoutDialog, MissedDialog, Nodes, NoteDialog, WhoDialog } from './dialogs.tsx'
 import { Footer } from './Footer.tsx'
-import { command, isOurs, type Command } from './keys.ts'
+import type { Command } from './keys.ts'
 import { pictureOf, referenceOf, viewURL } from './node.ts'
 import { Queue } from './Queue.tsx'
 import { nextOpen } from './queue.ts'
@@ -14,6 +15,7 @@ import { Strip } from './Strip.tsx'
 import { label, texts } from './text.ts'
 import { Tools } from './Tools.tsx'
 import { TopBar } from './TopBar.tsx'
+import { useKeys } from './useKeys.ts'
 import { useLook } from './useLook.ts'
 import { useMe } from './useMe.ts'
 import { Why } from './Why.tsx'
@@ -29,7 +31,9 @@ export function App({ station }: { station: Station }) {
   const settings = useSettings()
   const [me, setMe] = useMe()
   const [name, setName] = useState(operator)
-  const who = me?.name || name
+  // The author is the name that this tab shows, whatever another tab stores. A typed name ends with its shift.
+  const who = me ? me.name || (operator() && name) : ''
+  useEffect(() => station.setAuthor(who), [station, who])
   const [dialog, setDialog] = useState<'' | 'help' | 'nodes' | 'note' | 'who' | 'light'>('')
   const [layers, setLayers] = useState(asTaken)
   const [drawing, setDrawing] = useState(false) // the box of a missed defect
@@ -44,10 +48,10 @@ export function App({ station }: { station: Station }) {
   }), [station, s, t, settings.language])
 
   const hasHeatmap = !!s.current?.result.judgements.some(j => j.heatmap), hasReference = !!s.current && !!referenceOf(s.current.result)
-  const obey = (c: Command) => {
+  const obey = (c: Command, at = performance.now()) => {
     const turn = (layer: 'boxes' | 'heatmap' | 'difference') => setLayers(l => ({ ...l, [layer]: !l[layer] }))
     switch (c.do) {
-      case 'undo': return void station.undo()
+      case 'undo': return void station.undo(at)
       case 'escape':
         if (s.current?.result.image?.state !== 'IMAGE_STATE_KEPT') return station.tell('noPicture')
         station.tell(drawing ? undefined : 'draw')
@@ -64,27 +68,12 @@ export function App({ station }: { station: Station }) {
       case 'difference': return hasReference ? turn(c.do) : station.tell('noReference')
       case 'heatmap': return hasHeatmap ? turn(c.do) : station.tell('noHeatmap')
       case 'boxes': return turn(c.do)
-      default: return station.say(c.do)
+      default: return station.say(c.do, at)
     }
   }
   const release = () => setLayers(l => (l.reference ? { ...l, reference: false } : l))
 
-  useEffect(() => {
-    const down = (e: KeyboardEvent) => {
-      if (document.querySelector('dialog:modal') || !isOurs(e.target as HTMLElement, e.code)) return
-      if (e.code === 'Escape' && drawing) { setDrawing(false); station.tell(undefined) }
-      if (e.code === 'Space') e.preventDefault() // also while it is held: the page must not scroll
-      const c = command(e)
-      if (!c) return
-      e.preventDefault()
-      obey(c)
-    }
-    const up = (e: KeyboardEvent) => { if (e.code === 'Space') release() }
-    addEventListener('keydown', down)
-    addEventListener('keyup', up)
-    addEventListener('blur', release)
-    return () => { removeEventListener('keydown', down); removeEventListener('keyup', up); removeEventListener('blur', release) }
-  })
+  useKeys(station, { obey, release, cancel() { if (drawing) { setDrawing(false); station.tell(undefined) } } })
 
   useEffect(() => setDrawing(false), [s.current?.id])
 
@@ -95,6 +84,7 @@ export function App({ station }: { station: Station }) {
     for (const b of [next, second]) if (b?.result.image?.state === 'IMAGE_STATE_KEPT') new Image().src = pictureOf(b.result).tiles ? viewURL(b.id, 512) : pictureOf(b.result).url
   }, [next?.id, second?.id])
 
+  const stale = s.stale.at(0), staleBoard = stale && s.queue.boards.find(b => b.id === stale.board)
   const close = () => setDialog('')
   return <StationContext value={shared}>
     {/* A click leaves the focus where it was, so that Space stays the reference's key. */}
@@ -119,8 +109,10 @@ export function App({ station }: { station: Station }) {
     {dialog === 'nodes' && <Nodes onClose={close} />}
     {missed && s.current?.id === missed.on && <MissedDialog board={s.current} box={missed.box} onClose={() => setMissed(undefined)} />}
     {dialog === 'note' && <NoteDialog onClose={close} />}
+    {s.overruling && <OverruleDialog {...s.overruling} />}
+    {staleBoard && !s.overruling && missed?.on !== (s.current?.id ?? '') && <StaleDialog key={stale.id} saying={stale} board={staleBoard} />}
     {me === null && <LoginDialog onDone={setMe} />}
-    {me && !me.name && (dialog === 'who' || !who) && <WhoDialog was={who} onClose={name => { if (name) { setOperator(name); setName(name) } close() }} />}
+    {me && !me.name && (dialog === 'who' || !who) && <WhoDialog was={who} onClose={name => { if (name) { setOperator(name); setName(name); station.tell(undefined) } close() }} />}
     {me?.name && dialog === 'who' && <LogoutDialog me={me} onClose={close} />}
   </StationContext>
 }

@@ -11,6 +11,9 @@ export function Banner() {
     lines.push(<p key="ready"><b>{t.notReadyLong}</b> {s.ready.reasons.join(' ')} {t.notReadyNext}</p>)
   }
   if (s.missing.length) lines.push(<p key="missing"><b>{t.missing(s.missing.join(', '))}</b> {t.missingNext}</p>)
+  for (const who of new Set(s.ofOthers.map(o => o.operator))) {
+    lines.push(<p key={`of ${who}`}>{t.ofOther(s.ofOthers.filter(o => o.operator === who).length, who)}</p>)
+  }
   if (s.refused.length) {
     lines.push(<div key="refused"><b>{t.refused(s.refused.length)}</b><ul>{s.refused.map(r => <li key={r.id}>
       {t[r.words[0].kind]}: {r.refused} <button className="plain" onClick={() => station.drop(r.id)}>{t.drop}</button></li>)}</ul>

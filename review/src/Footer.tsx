@@ -2,15 +2,16 @@ import { useStation } from './context.ts'
 import type { Command } from './keys.ts'
 
 /** The words as buttons, each with its key. */
-export function Footer({ obey }: { obey(c: Command): void }) {
+export function Footer({ obey }: { obey(c: Command, at: number): void }) {
   const { t, s } = useStation()
   const off = !s.current
-  const notice = s.notice && { ahead: t.ahead, noCall: t.noCall, nothingToUndo: t.nothingToUndo, name: t.name_, noHeatmap: t.noHeatmap, noReference: t.noReference, noPicture: t.noPicture, draw: t.draw }[s.notice]
+  const text = s.notice && t[s.notice === 'name' ? 'name_' : s.notice]
+  const notice = typeof text === 'function' ? text(s.scanned) : text
   const big = (c: Command, cls: string, key: string, name: string, small: string) =>
-    <button className={`key ${cls}`} disabled={off} onClick={() => obey(c)}><kbd>{key}</kbd><span>{name}<small>{small}</small></span></button>
+    <button className={`key ${cls}`} disabled={off} onClick={e => obey(c, e.timeStamp)}><kbd>{key}</kbd><span>{name}<small>{small}</small></span></button>
   const small = (c: Command, key: string, name: string, disabled = false) =>
-    <button className="key q" disabled={disabled} onClick={() => obey(c)}><kbd>{key}</kbd><span className="w">{name}</span></button>
-  return <footer className="keys">
+    <button className="key q" disabled={disabled} onClick={e => obey(c, e.timeStamp)}><kbd>{key}</kbd><span className="w">{name}</span></button>
+  return <footer className="keys" data-picture={s.sight?.picture} data-since={s.sight?.since}>
     {big({ do: 'false_call' }, 'f', 'F', t.false_call, t.thisDefect)}
     {big({ do: 'real' }, 'd', 'D', t.real, t.thisDefect)}
     {big({ do: 'inconclusive' }, 's', 'S', t.inconclusive, t.hold)}

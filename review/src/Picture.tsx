@@ -17,6 +17,8 @@ interface PictureProps {
   hidden?: boolean
   className?: string
   onError?(): void
+  /** Whether all of it that is in view has come. */
+  onDrawn?(drawn: boolean): void
   onSize?(size: { width: number; height: number }): void
 }
 
@@ -24,10 +26,10 @@ interface PictureProps {
 export const Picture = (props: PictureProps) => (props.source.tiles ? <Tiled {...props} /> : <Whole {...props} />)
 
 /** A picture that the browser can hold: it draws one that was fetched ahead at once. */
-function Whole({ source, look: { view }, shift = { x: 0, y: 0 }, hidden, className = '', onError, onSize }: PictureProps) {
+function Whole({ source, look: { view }, shift = { x: 0, y: 0 }, hidden, className = '', onError, onSize, onDrawn }: PictureProps) {
   return <div className={`pic ${className}`} style={{ visibility: hidden ? 'hidden' : undefined }} data-source={source.url}>
     <img alt="" draggable={false} src={source.url} decoding="sync" fetchPriority="high" onError={onError}
-      onLoad={e => onSize?.({ width: e.currentTarget.naturalWidth, height: e.currentTarget.naturalHeight })}
+      onLoad={e => { onSize?.({ width: e.currentTarget.naturalWidth, height: e.currentTarget.naturalHeight }); onDrawn?.(true) }}
       style={{
         transform: `scale(${view.zoom}) translate(${shift.x - view.x}px,${shift.y - view.y}px)`,
         imageRendering: view.zoom * devicePixelRatio > 1 ? 'pixelated' : 'auto', // closer than that, a pixel is a square
@@ -58,6 +60,7 @@ function Tiled(props: PictureProps) {
     v.addHandler('open', () => {
       const { x, y } = v.world.getItemAt(0).getContentSize()
       latest.current.onSize?.({ width: x, height: y })
+      v.world.getItemAt(0).addHandler('fully-loaded-change', e => latest.current.onDrawn?.(e.fullyLoaded))
       place()
     })
     v.addHandler('resize', place)

@@ -22,7 +22,7 @@ export function Queue() {
     <VList ref={list} data={s.queue.boards} className="qlist" onScroll={() => { if (list.current) void station.reached(list.current.findItemIndex(list.current.scrollOffset + list.current.viewportSize)) }}>
       {b => <Item key={b.id} board={b} current={b.id === s.current?.id} />}
     </VList>
-    {s.queue.arrived.length > 0 && <button className="newpill" onClick={() => station.accept()}><ArrowDown size={15} />{t.arrived(s.queue.arrived.length)}</button>}
+    {s.queue.arrived.length > 0 && <button key={s.queue.arrived.length} className="newpill" onClick={() => station.accept()}><ArrowDown size={15} />{t.arrived(s.queue.arrived.length)}</button>}
   </nav>
 }
 
@@ -34,7 +34,7 @@ function Item({ board, current }: { board: Board; current: boolean }) {
   const serial = board.result.frame?.serial || t.noSerial
   return <button className={open ? 'item' : 'item done'} aria-current={current} onClick={() => station.choose(board.id)}>
     <Crop board={board} box={first?.box} />
-    <span><span className="s"><span>{first ? name(board, first.class) : serial}</span>{board.calls.length > 1 && <b>+{board.calls.length - 1}</b>}</span>
+    <span><span className="s"><span>{first ? name(board, first.class) : serial}</span>{board.calls.length > 1 && <b>{`+${board.calls.length - 1}`}</b>}</span>
       <span className="l">{word ? <Said kind={word.kind} /> : <Mark verdict={board.verdict} />}<span className="end">{open && age(s.now - board.received, t)}</span></span></span>
   </button>
 }

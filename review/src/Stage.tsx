@@ -36,12 +36,12 @@ export function Stage({ board, call, look, layers, drawing, onDrawn }: {
       <Marks board={board} call={call} look={look} all={layers.boxes} />
       <Missed boxes={missed} look={look} />
       <ScaleBar board={board} look={look} />
-      <span className="tag">{layers.reference ? t.reference : layers.difference ? t.difference : t.board} <span data-testid="serial">{result.frame?.serial}</span></span>
+      <span className="tag" key={`${layers.reference} ${layers.difference} ${board.id}`}>{layers.reference ? t.reference : layers.difference ? t.difference : t.board} <span data-testid="serial">{result.frame?.serial}</span></span>
     </div>
     <div className="pane">
       <Lit light={layers.light}>{reference && <Picture key={reference.url} source={reference} look={look} shift={shift} />}</Lit>
       {reference ? <Marks board={board} call={call} look={look} all={false} /> : <p className="state"><span>{t.noReference}</span></p>}
-      <span className="tag">{t.reference}{facts && <span>{t.aligned}, {signed(shift.x)} {signed(shift.y)} px</span>}</span>
+      <span className="tag">{t.reference}{facts && <span>{`${t.aligned}, ${signed(shift.x)} ${signed(shift.y)} px`}</span>}</span>
       <Minimap board={board} call={call} look={look} />
     </div>
   </div>
@@ -63,14 +63,19 @@ function Heatmap({ board, look: { view, size }, opacity }: { board: Board; look:
 
 /** The board's picture, or why there is none and what to do. */
 function BoardPicture({ board, look }: { board: Board; look: Look }) {
-  const { t, station } = useStation()
-  const [failed, setFailed] = useState(false)
+  const { t, s, station } = useStation()
+  const [failed, setFailed] = useState(false), [drawn, setDrawn] = useState(false)
   const image = board.result.image
   const fault = image?.state === 'IMAGE_STATE_PENDING' ? [t.pending, t.pendingNext]
     : image?.state === 'IMAGE_STATE_SHED' ? [t.shed, t.shedNext]
     : image?.state !== 'IMAGE_STATE_KEPT' ? [t.lost, t.lostNext]
     : failed ? [t.unreadable, t.unreadableNext] : undefined
-  if (!fault) return <Picture source={pictureOf(board.result)} look={look} onSize={look.measured} onError={() => { setFailed(true); station.reload(board.id) }} />
+  const state = fault && image?.state !== 'IMAGE_STATE_PENDING' ? 'missing' : !fault && drawn ? 'drawn' : 'loading'
+  useEffect(() => {
+    const frame = requestAnimationFrame(() => station.shown(s.scene, state, performance.now())) // never in a hidden tab
+    return () => cancelAnimationFrame(frame)
+  }, [s.scene, state])
+  if (!fault) return <Picture source={pictureOf(board.result)} look={look} onSize={look.measured} onDrawn={setDrawn} onError={() => { setFailed(true); setDrawn(false); station.reload(board.id) }} />
   return <div className="state"><b>{fault[0]}</b><span>{fault[1]}</span>
     {failed && <button className="plain" onClick={() => setFailed(false)}>{t.tryAgain}</button>}</div>
 }
@@ -93,7 +98,7 @@ function Marks({ board, call, look, all }: { board: Board; call: number; look: L
       const d = `M${x} ${y + s}V${y}H${x + s}M${x + w - s} ${y}H${x + w}V${y + s}M${x + w} ${y + h - s}V${y + h}H${x + w - s}M${x + s} ${y + h}H${x}V${y + h - s}`
       return <g key={i}><path d={d} className="under chosen" /><path d={d} className="box chosen" /></g>
     })}</svg>
-    {all && places.map(({ c, i, chosen, x, y }) => <span key={i} className={`label on-${c.verdict}`} style={{ left: Math.max(0, x), top: Math.max(0, y - 24) }}>
+    {all && places.map(({ c, i, chosen, x, y }) => <span key={`${i} ${chosen} ${name(board, c.class)}`} className={`label on-${c.verdict}`} style={{ left: Math.max(0, x), top: Math.max(0, y - 24) }}>
       <b>{i + 1}</b>{chosen && <> {name(board, c.class)} <i>{c.score.toFixed(2)}</i></>}</span>)}
   </>
 }

@@ -13,7 +13,7 @@ export function Strip({ board, call }: { board: Board; call: number }) {
       ref={el => { if (i === call) el?.scrollIntoView?.({ block: 'nearest', inline: 'nearest' }) }} onClick={() => station.chooseCall(i)}>
       <span className="n">{i + 1}</span><Crop board={board} box={c.box} />
       <span><span className="c">{name(board, c.class)}</span>
-        <span className="d">{calls[i] ? <Said kind={calls[i].kind} /> : <><Meter board={board} call={c} />{c.score.toFixed(2)}</>}</span></span>
+        <span className="d">{calls[i] ? <Said kind={calls[i].kind} /> : <><Meter board={board} call={c} /><span>{c.score.toFixed(2)}</span></>}</span></span>
     </button>)}</div>
 }
 

@@ -25,7 +25,7 @@ export function Tools({ look, layers, setLayers, obey, release, light, hasHeatma
     <button className="tool" aria-label={t.closer} onClick={() => obey({ do: 'zoom', by: 1 })}>+</button>
     {tool({ do: 'whole' }, t.whole, '0')}
     {tool({ do: 'pixels' }, t.pixels, 'Z')}
-    <span className="dim percent">{Math.round(look.view.zoom * devicePixelRatio * 100)} %</span>
+    <span className="dim percent">{`${Math.round(look.view.zoom * devicePixelRatio * 100)} %`}</span>
     {light && <LightBox layers={layers} setLayers={setLayers} hasHeatmap={hasHeatmap} />}
   </div>
 }

@@ -10,7 +10,7 @@ export function TopBar({ who, settings, onWho, onNodes }: { who: string; setting
     <span className="brand"><Logo />Assay</span>
     <span className="tab">{t.title}<span className="count">{s.left}</span></span>
     <span className="grow" />
-    <button className={`live ${state}`} title={t.nodes} onClick={onNodes}><i />{t[state]}</button>
+    <button key={t[state]} className={`live ${state}`} title={t.nodes} onClick={onNodes}><i />{t[state]}</button>
     <button className="tool" onClick={settings.turnLanguage}>{t.language}</button>
     <button className="tool" aria-label={t.theme} title={t.theme} onClick={settings.turnTheme}>{settings.theme === 'dark' ? <Sun size={17} /> : <Moon size={17} />}</button>
     {who && <button className="me" title={t.change} onClick={onWho}><b aria-hidden="true">{initials(who)}</b><span>{who}</span></button>}

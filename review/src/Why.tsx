@@ -1,19 +1,17 @@
-import { verdictOf, type Board, type Call } from './board.ts'
+import { authorOf, isOfCall, standing, verdictOf, type Board, type Call, type Word } from './board.ts'
 import { useStation } from './context.ts'
 import { Places } from './Places.tsx'
 import { Mark, Said } from './icons.tsx'
-import { standing } from './board.ts'
 
 /** Why the board is here: the chosen defect against the recipe, what the line was told, and what people said. */
 export function Why({ board, call }: { board: Board; call: number }) {
-  const { t, station, name } = useStation()
+  const { t, station } = useStation()
   const { result } = board, c = board.calls[call], { frame, key } = result
   const judged = result.judgements.find(j => j.model?.name) ?? result.judgements[0]
   const lighting = judged?.detail?.match(/lighting differs: .*$/)?.[0] // as inspection.LightingNote
   const told = result.announced[0]
   const out = told?.at ?? judged?.at
   const { open, calls } = station.said(board)
-  const words = standing(board.words)
   return <aside className="why" tabIndex={0} aria-label={t.why(t[board.verdict])}>
     {c ? <Defect board={board} call={c} /> : <div><Mark verdict={board.verdict} /><h1>{frame?.serial || t.noSerial}</h1><p>{t.noDefects}</p></div>}
     {open && calls.length > 0 && !calls.includes(undefined) && <p className="hint" role="status">{t.stillOpen}</p>}
@@ -29,12 +27,17 @@ export function Why({ board, call }: { board: Board; call: number }) {
         [t.verdictAfter, out && result.received && duration(Date.parse(out) - Date.parse(result.received)) + (frame?.budget ? ` ${t.of} ${duration(1000 * parseFloat(frame.budget))}` : '')],
       ]} /></section>
     <Places board={board} box={c?.box} />
-    {words.length > 0 && <section><h2>{t.words}</h2><ul className="words">{words.map(w => {
-      const of = board.calls.findIndex(x => x.members.some(m => m.judgement === w.judgement && m.defectId === w.defectId))
-      const by = result.dispositions.find(d => d.id === w.id)?.operator
-      return <li key={w.id}><Said kind={w.kind} />{(w.kind === 'real' || w.kind === 'false_call') && of >= 0 && <span>{name(board, board.calls[of].class)}</span>}{w.kind === 'escape' && w.class && <span>{name(board, w.class)}</span>}<span className="dim">{by}</span>{w.comment && <q>{w.comment}</q>}</li>
-    })}</ul></section>}
+    <Words board={board} words={standing(board.words)} />
   </aside>
+}
+
+/** Recorded decisions, each with its author. */
+export function Words({ board, words }: { board: Board; words: Word[] }) {
+  const { t, name } = useStation()
+  return words.length > 0 && <section><h2>{t.words}</h2><ul className="words">{words.map(w => {
+    const about = isOfCall(w.kind) ? board.calls.find(x => x.members.some(m => m.judgement === w.judgement && m.defectId === w.defectId))?.class : w.class
+    return <li key={w.id}><Said kind={w.kind} />{about && <span>{name(board, about)}</span>}<span className="dim">{authorOf(board, w)}</span>{w.comment && <q>{w.comment}</q>}</li>
+  })}</ul></section>
 }
 
 const duration = (ms: number) => (ms < 10_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 1000)} s`)
@@ -47,9 +50,9 @@ function Defect({ board, call: c }: { board: Board; call: Call }) {
     <Mark verdict={c.verdict} />
     <h1>{name(board, c.class)}</h1>
     <div className="big" role="img" aria-label={`${t.score} ${c.score.toFixed(2)}`}>
-      <b>{t.score} {c.score.toFixed(2)}</b>
+      <b>{`${t.score} ${c.score.toFixed(2)}`}</b>
       {rule && <span className="track"><i className="look" style={{ left: `${rule.reviewAt * 100}%` }} />{fails && <i className="fail" style={{ left: `${rule.rejectAt * 100}%` }} />}<u style={{ left: `${c.score * 100}%` }} /></span>}
-      {rule && <span className="dim">{t.reviewAt(rule.reviewAt.toFixed(2))} · {fails ? t.rejectAt(rule.rejectAt.toFixed(2)) : t.neverFails}</span>}
+      {rule && <span className="dim">{`${t.reviewAt(rule.reviewAt.toFixed(2))} · ${fails ? t.rejectAt(rule.rejectAt.toFixed(2)) : t.neverFails}`}</span>}
     </div>
     <List rows={[
       [t.size, mm ?? `${Math.round(c.box.x2 - c.box.x1)} × ${Math.round(c.box.y2 - c.box.y1)} px`], [t.code, c.code],

@@ -139,3 +139,23 @@ export function said(b: Board, sending: Word[]): Said {
     : calls.some(w => w?.kind === 'real') || missed.length > 0 || b.explained
   return { whole, calls, missed, open: !whole && (calls.includes(undefined) || !settled) }
 }
+
+export const authorOf = (b: Board, w: Word) => b.result.dispositions.find(d => d.id === w.id)?.operator
+
+export const isOfCall = (kind: Kind) => kind === 'real' || kind === 'false_call'
+
+/** Other people's decisions that new ones by an author would overrule. */
+export function overruled(b: Board, author: string, words: Word[]): Word[] {
+  const contradicts = (mine: Word, theirs: Word) => {
+    if (mine.kind === theirs.kind) return false
+    if (isOfCall(mine.kind) && isOfCall(theirs.kind)) return mine.judgement === theirs.judgement && mine.defectId === theirs.defectId
+    const kinds = [mine.kind, theirs.kind]
+    if (kinds.includes('false_call')) return mine.kind === 'judged_bad' && b.verdict === 'PASS'
+    return kinds.includes('judged_good') || (mine.kind === 'inconclusive' && theirs.kind === 'judged_bad')
+  }
+  return standing(b.words).filter(theirs => authorOf(b, theirs) !== author && words.some(mine => contradicts(mine, theirs)))
+}
+
+/** Names a state of a result, with dispositions that are still on their way and so have no revision yet. */
+export const stateOf = (r: wire.Result, sending: Word[] = []) =>
+  JSON.stringify([r.frame?.serial, r.judgements.length, r.announced.length, ...new Set([...r.dispositions, ...sending].map(w => w.id))])

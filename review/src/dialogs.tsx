@@ -1,14 +1,14 @@
-import { useEffect, useRef, useState, type FormEvent, type KeyboardEvent, type ReactNode } from 'react'
+import { useEffect, useRef, useState, type FormEvent, type ReactNode } from 'react'
 import type { Board } from './board.ts'
 import { useStation } from './context.ts'
 import { node, user, type Me } from './node.ts'
 import type { Box, ListMembers } from './wire.ts'
 
-/** A modal dialog of the browser's own: it holds the focus and closes on Esc. */
-function Dialog({ title, onClose, children, className }: { title: string; onClose(): void; children: ReactNode; className?: string }) {
+/** A modal dialog of the browser's own: it holds the focus and closes on Esc. A firm one outlasts a tap beside it. */
+export function Dialog({ title, onClose, children, className, firm }: { title: string; onClose(): void; children: ReactNode; className?: string; firm?: boolean }) {
   const ref = useRef<HTMLDialogElement>(null)
   useEffect(() => { ref.current?.showModal() }, [])
-  return <dialog ref={ref} className={className} aria-label={title} onClose={onClose} onClick={e => { if (e.target === ref.current) onClose() }}>
+  return <dialog ref={ref} className={className} aria-label={title} onClose={onClose} onClick={e => { if (!firm && e.target === ref.current) onClose() }}>
     <div className="inside"><h1>{title}</h1>{children}</div></dialog>
 }
 
@@ -25,7 +25,7 @@ function Ask({ label, was, button, maxLength, onDone }: { label: string; was: st
 export function WhoDialog({ was, onClose }: { was: string; onClose(name: string): void }) {
   const { t } = useStation()
   return <Dialog title={t.who} onClose={() => onClose('')} className="small">
-    <p className="dim">{t.whoWhy}</p><Ask label={t.name} was={was} button={t.begin} maxLength={60} onDone={onClose} /></Dialog>
+    <p className="dim">{t.whoWhy}</p><Unsent /><Ask label={t.name} was={was} button={t.begin} maxLength={60} onDone={onClose} /></Dialog>
 }
 
 /** Asks who the user is, until the node knows. */
@@ -52,11 +52,22 @@ export function LoginDialog({ onDone }: { onDone(me: Me): void }) {
     <p role="alert">{trouble}</p></Dialog>
 }
 
+/** Warns who is about to leave decisions behind. */
+function Unsent() {
+  const { t, s } = useStation()
+  const n = s.waiting + s.refused.length
+  return n > 0 && <p className="hint">{t.unsent(n)}</p>
+}
+
 export function LogoutDialog({ me, onClose }: { me: Me; onClose(): void }) {
   const { t } = useStation()
-  const leave = async () => { await user.logout().catch(() => { /* the session ends by itself */ }); location.reload() }
+  const [failed, setFailed] = useState(false)
+  const leave = () => user.logout().then(() => { sessionStorage.clear(); location.reload() }, () => setFailed(true))
   return <Dialog title={me.name} onClose={onClose} className="small">
-    <p className="dim">{t.loggedIn(me.lines.join(', '))}</p><button className="go" onClick={() => void leave()}>{t.logout}</button></Dialog>
+    <p className="dim">{t.loggedIn(me.lines.join(', '))}</p><Unsent />
+    {failed && <p role="alert">{t.logoutFailed}</p>}
+    <div className="choices"><button className="plain" onClick={onClose}>{t.stay}</button>
+      <button className="go" onClick={() => void leave()}>{t.logout}</button></div></Dialog>
 }
 
 export function NoteDialog({ onClose }: { onClose(): void }) {
@@ -71,14 +82,10 @@ export function MissedDialog({ board, box, onClose }: { board: Board; box: Box; 
   const { t, station, name } = useStation()
   const rules = station.recipeOf(board)?.classes ?? {}
   const classes = [...new Set([...Object.keys(rules).filter(c => c !== '*' && !rules[c].ignore), ...board.calls.map(c => c.class)])]
-  const say = (c: string) => { onClose(); station.say('escape', { class: c, code: rules[c]?.code ?? '', box }) }
-  const byNumber = (e: KeyboardEvent) => {
-    const n = Number(/^(?:Digit|Numpad)([1-9])$/.exec(e.code)?.[1])
-    if (n && classes[n - 1] && !e.repeat) say(classes[n - 1])
-  }
+  const say = (c: string) => { onClose(); station.say('escape', performance.now(), { class: c, code: rules[c]?.code ?? '', box }) }
   return <Dialog title={t.whatIsIt} onClose={onClose} className="small">
-    <div className="classes" onKeyDown={byNumber}>{classes.map((c, i) =>
-      <button key={c} className="plain" autoFocus={i === 0} onClick={() => say(c)}>{i < 9 && <kbd>{i + 1}</kbd>} {name(board, c)}</button>)}
+    <div className="classes">{classes.map((c, i) =>
+      <button key={c} className="plain" data-number={i + 1} autoFocus={i === 0} onClick={() => say(c)}>{i < 9 && <kbd>{i + 1}</kbd>} {name(board, c)}</button>)}
       <button className="plain" autoFocus={!classes.length} onClick={() => say('')}>{t.otherClass}</button></div></Dialog>
 }
 

@@ -10,10 +10,13 @@ const shapes: Record<Verdict, { name: string; shape: ReactNode }> = {
   PASS: { name: 'pass', shape: <><circle cx="8" cy="8" r="7.3" fill="currentColor" /><path d="M4.9 8.3l2.2 2.2 4-4.4" className="ink" /></> },
 }
 
-export function Mark({ verdict, children }: { verdict: Verdict; children?: ReactNode }) {
+export function Mark({ verdict, children }: { verdict: Verdict; children?: string }) {
   const { t } = useStation()
   const { name, shape } = shapes[verdict]
-  return <span className={`v ${name}`}><svg viewBox="0 0 16 16" aria-hidden="true">{shape}</svg>{children ?? t[verdict]}</span>
+  const text = children ?? t[verdict]
+  // A translator that ignores translate="no" replaces text nodes, and React would go on updating the old ones. So text
+  // that changes is the only child of its element, or the element has a key that changes with it.
+  return <span key={text} translate="no" className={`v ${name}`}><svg viewBox="0 0 16 16" aria-hidden="true">{shape}</svg>{text}</span>
 }
 
 const meaning: Record<Kind, Verdict> = {

@@ -37,9 +37,18 @@ function named(e: Key): Command | undefined {
   return digit ? { do: 'call', number: Number(digit[1]) } : plain[e.code]
 }
 
+const guarded = new Set(['false_call', 'real', 'inconclusive', 'judged_good', 'judged_bad', 'undo', 'escape', 'note', 'help'])
+
+/** Whether a command records something or opens a dialog: no character of a barcode may do that. */
+export const isGuarded = (c: Command) => guarded.has(c.do)
+
+type Target = { tagName?: string; isContentEditable?: boolean } | null
+
+export const isField = (target: Target) => !!target?.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target?.tagName ?? '')
+
 /** Whether a key pressed there is the page's: not one that writes into a field, or presses the button that has the focus. */
-export function isOurs(target: { tagName?: string; isContentEditable?: boolean } | null, code: string): boolean {
+export function isOurs(target: Target, code: string): boolean {
   const tag = target?.tagName ?? ''
-  if (target?.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(tag)) return false
+  if (isField(target)) return false
   return !(/^(BUTTON|A|SUMMARY)$/.test(tag) && (code === 'Space' || code === 'Enter'))
 }

@@ -7,6 +7,9 @@ export class Refused extends Error {
   constructor(message: string, readonly status: number) { super(message) }
 }
 
+/** The status with which the node refuses a decision on a state that has changed since. */
+export const staleStatus = 412
+
 export interface Ready { ready: boolean; reasons: string[]; warnings: string[] }
 
 /** The node does not know who asks. */
@@ -14,6 +17,9 @@ export class Stranger extends Error {}
 
 /** An event of the window: the node does not know who asks. */
 export const loginWanted = 'assay:login'
+
+/** An event of the window: somebody else may have logged in, in another tab. */
+export const userInDoubt = 'assay:user'
 
 /** Whom the node takes this browser's user for. Without a name he sits at the node's own machine, and says himself who he is. */
 export interface Me { name: string; role: string; lines: string[] }
@@ -33,6 +39,7 @@ async function ask<T>(url: string, init?: RequestInit): Promise<T> {
     dispatchEvent(new Event(loginWanted)) // what was asked for is asked again, and nothing is lost
     throw new Stranger(message)
   }
+  if (r.status === 403 && init?.method === 'POST') dispatchEvent(new Event(userInDoubt))
   if (r.status >= 400 && r.status < 500 && r.status !== 408 && r.status !== 429) throw new Refused(message, r.status)
   throw new Error(message)
 }
@@ -45,8 +52,12 @@ export const node = {
   async result(id: string): Promise<Result> {
     return (await ask<{ result: Result }>(`/v1/results/${path(id)}`)).result
   },
-  async say(id: string, operator: string, words: Word[]): Promise<Result> {
-    const body = JSON.stringify({ operator, words })
+  /** Newest first. */
+  async withSerial(serial: string): Promise<Result[]> {
+    return (await ask<ListResults>(`/v1/results?serial=${path(serial)}&page_size=50`)).results
+  },
+  async say(id: string, operator: string, words: Word[], revision?: string): Promise<Result> {
+    const body = JSON.stringify({ operator, words: words.map(w => ({ ...w, revision })) })
     return (await ask<{ result: Result }>(`/v1/results/${path(id)}/dispositions`, { method: 'POST', body, headers: { 'Content-Type': 'application/json' } })).result
   },
   async recipe(name: string, revision: number): Promise<Recipe> {
@@ -71,7 +82,10 @@ export const user = {
     if (!r.ok) throw new Error(`HTTP ${r.status}`)
     return await r.json() as Me
   },
-  async logout(): Promise<void> { await fetch('/v1/logout', { method: 'POST', signal: AbortSignal.timeout(patience) }) },
+  async logout(): Promise<void> {
+    const r = await fetch('/v1/logout', { method: 'POST', signal: AbortSignal.timeout(patience) })
+    if (!r.ok) throw new Error(`HTTP ${r.status}`)
+  },
 }
 
 const list = async (filter: Record<string, string | undefined | null>, signal: AbortSignal) => {

@@ -1,8 +1,9 @@
 // The review station: queue, words and undo, joined with the node. Components read a snapshot and call its verbs.
-import { said, toBoard, type Board, type Kind, type Said, type Word } from './board.ts'
+import { isOfCall, overruled, said, stateOf, toBoard, type Board, type Kind, type Said, type Word } from './board.ts'
 import { Refused, Stranger, type Node, type Ready } from './node.ts'
-import { ahead, Outbox, type Saying } from './outbox.ts'
+import { ahead, newID, Outbox, type Saying } from './outbox.ts'
 import * as queues from './queue.ts'
+import { dwell, unseen, type PictureState, type Sight } from './sight.ts'
 import type { Box, ClassRule, Recipe } from './wire.ts'
 
 /** Boards a page of the queue holds, and how near its end the next one is fetched. */
@@ -10,9 +11,13 @@ const pageSize = 200, near = 50
 const every = 3000 // milliseconds between two looks at the node
 
 /** Where the operator was when he said something: undo leads back there. */
-interface Step { saying: string; board: string; call: number; words: string[] }
+interface Step { saying: string; author: string; board: string; call: number; words: string[] }
+
+/** A decision that waits for its author's confirmation, with the board as it was shown. */
+export interface Overruling { board: Board; words: Word[]; theirs: Word[] }
 
 export type Notice = 'ahead' | 'noCall' | 'nothingToUndo' | 'name' | 'noHeatmap' | 'noReference' | 'noPicture' | 'draw'
+  | 'tooSoon' | 'tooFast' | 'notDrawn' | 'unknownSerial' | 'scanFailed'
 
 export interface Snapshot {
   queue: queues.Queue
@@ -28,6 +33,15 @@ export interface Snapshot {
   ready?: Ready
   notice?: Notice
   note: string
+  /** The last code that a barcode reader gave. */
+  scanned: string
+  /** Grows whenever the operator has something else to look at. */
+  scene: number
+  sight?: Sight
+  overruling?: Overruling
+  stale: Saying[]
+  /** Unsent decisions of people who are not logged in. */
+  ofOthers: Saying[]
   refused: Saying[]
   waiting: number
   decided: number
@@ -52,6 +66,13 @@ export class Station {
   private ready?: Ready
   private notice?: Notice
   private note = ''
+  private author = ''
+  private scanned = ''
+  private scene = 0
+  private subject = ''
+  private sight?: Sight
+  private overruling?: Overruling
+  private undoneAt = -Infinity
   private changes = 0
   private history: Step[]
   private decided: number
@@ -61,7 +82,7 @@ export class Station {
   private shot!: Snapshot
   private timer?: ReturnType<typeof setTimeout>
 
-  constructor(private readonly node: Node, lasting: Storage, private readonly session: Storage, private readonly operator: () => string) {
+  constructor(private readonly node: Node, lasting: Storage, private readonly session: Storage) {
     const kept = JSON.parse(session.getItem('assay.steps') ?? '{}') as { history?: Step[]; decided?: number }
     this.history = kept.history ?? []
     this.decided = kept.decided ?? 0
@@ -78,6 +99,22 @@ export class Station {
     return () => this.listeners.delete(listener)
   }
   snapshot = () => this.shot
+
+  /** Says who decides from now on; empty where nobody is logged in. */
+  setAuthor(name: string): void {
+    if (name === this.author) return
+    this.author = name
+    this.note = ''
+    this.overruling = undefined
+    this.outbox.setAuthor(name)
+  }
+
+  /** The stage reports what it has put on the screen, and when on the clock of performance.now. */
+  shown(scene: number, picture: PictureState, since: number): void {
+    if (scene !== this.scene) return
+    this.sight = { picture, since }
+    this.publish()
+  }
 
   /** Looks at the node now and every few seconds from then on. */
   start(): () => void {
@@ -123,6 +160,12 @@ export class Station {
 
   private publish(): void {
     const current = this.queue.boards.find(b => b.id === this.currentID)
+    const subject = [current?.id, this.call, current?.result.judgements.length, this.decided, !this.overruling].join()
+    if (subject !== this.subject) {
+      this.subject = subject
+      this.scene++
+      this.sight = undefined
+    }
     let left = this.left
     for (const b of this.queue.boards) {
       if (!this.counted.has(b.id)) this.counted.set(b.id, this.saidThere(b).open)
@@ -131,7 +174,8 @@ export class Station {
     this.shot = {
       queue: this.queue, current, call: this.call, left: Math.max(0, left), loading: this.loading, awaySince: this.awaySince, missing: this.missing,
       ready: this.ready, notice: this.notice, note: this.note, refused: this.outbox?.refused ?? [], waiting: this.outbox?.waiting ?? 0,
-      decided: this.decided, now: Date.now(),
+      decided: this.decided, now: Date.now(), scanned: this.scanned, scene: this.scene, sight: this.sight,
+      overruling: this.overruling, stale: this.outbox.stale, ofOthers: this.author ? this.outbox.ofOthers : [],
     }
     this.listeners.forEach(l => l())
   }
@@ -156,6 +200,8 @@ export class Station {
       }
       const current = this.shot.current
       if (current?.result.image?.state === 'IMAGE_STATE_PENDING') await this.fetch(current.id)
+      // A decided board is in no list of open ones, and somebody else may decide it anew.
+      else if (current && !this.isOpen(current)) this.fetch(current.id).catch(() => { /* the next look tries again */ })
     } catch (e) {
       this.missed(e)
     }
@@ -168,8 +214,9 @@ export class Station {
   }
 
   private async fetch(id: string): Promise<Board> {
+    const known = () => this.queue.boards.find(x => x.id === id)?.result.revision, before = known()
     const b = toBoard(await this.node.result(id))
-    this.queue = queues.put(this.queue, b)
+    if (known() === before) this.queue = queues.put(this.queue, b) // else a newer answer has overtaken this one
     this.publish()
     return b
   }
@@ -206,6 +253,19 @@ export class Station {
     void this.reached(this.queue.boards.indexOf(b))
   }
 
+  /** Opens the board with a scanned serial: its newest result that is undecided, else its newest. */
+  async open(serial: string): Promise<void> {
+    if (!serial) return
+    this.scanned = serial
+    const found = await this.node.withSerial(serial).catch((e: unknown) => (e instanceof Refused ? [] : undefined))
+    if (this.scanned !== serial) return // another scan has overtaken it
+    const boards = found?.map(toBoard) ?? this.queue.boards.filter(b => b.result.frame?.serial === serial).reverse()
+    const board = boards.find(this.isOpen) ?? boards[0]
+    if (!board) return this.tell(found ? 'unknownSerial' : 'scanFailed')
+    this.queue = queues.put(this.queue, board)
+    this.choose(board.id)
+  }
+
   chooseCall(index: number): void {
     if (index >= 0 && index < (this.shot.current?.calls.length ?? 0)) this.choose(this.currentID, index)
   }
@@ -226,21 +286,47 @@ export class Station {
   }
 
   /** Says a word on the chosen defect, on the whole board, or on a defect that nobody called, and goes on to what is undecided next. */
-  say(kind: Kind, missed?: { class: string; code: string; box: Box }): void {
+  say(kind: Kind, at: number, missed?: { class: string; code: string; box: Box }): void {
     const b = this.shot.current
     if (!b) return
-    const ofCall = kind === 'real' || kind === 'false_call'
+    const ofCall = isOfCall(kind)
     const call = b.calls[this.call]
     if (ofCall && !call) return this.tell('noCall')
+    const early = !missed && unseen(this.sight, kind, at) // a missed defect was drawn on the picture
+    if (early) return this.tell(early)
     const members = ofCall ? call.members : [{ judgement: 0, defectId: 0 }]
-    const step = this.record(b.id, members.map(m => ({ id: newID(), kind, ...m, comment: this.note, of: '', ...(missed ?? nothing) })))
+    const words = members.map(m => ({ id: newID(), kind, ...m, comment: this.note, of: '', ...(missed ?? nothing) }))
+    const theirs = overruled(b, this.author, words)
+    if (!theirs.length) return this.decide(b, words)
+    this.overruling = { board: b, words, theirs }
+    this.tell(undefined)
+  }
+
+  /** Answers the question whether other people's decisions are to be overruled. */
+  overrule(yes: boolean): void {
+    const asked = this.overruling
+    this.overruling = undefined
+    if (yes && asked) this.decide(asked.board, asked.words)
+    this.publish()
+  }
+
+  /** Gives up the stale decisions on a board, and shows it as it is now, at the defect that was meant. */
+  lookAgain({ board, words: [word] }: Saying): void {
+    for (const s of this.outbox.stale) if (s.board === board) this.drop(s.id)
+    this.note = word.comment
+    this.choose(board)
+    this.chooseCall(this.shot.current?.calls.findIndex(c => c.members.some(m => m.judgement === word.judgement && m.defectId === word.defectId)) ?? 0)
+  }
+
+  private decide(b: Board, words: Word[]): void {
+    const step = this.record(b.id, words, { revision: b.result.revision, seen: stateOf(b.result, this.outbox.wordsOn(b.id)) })
     if (!step) return
     this.note = ''
     this.decided++
     this.history = [...this.history, step].slice(-500)
     this.remember()
     const rest = this.said(b)
-    const from = this.call + Number(!missed) // the chosen defect still waits after a word on another
+    const from = this.call + Number(words[0].kind !== 'escape') // the chosen defect still waits after a word on another
     const next = [...rest.calls.keys()].map(i => (from + i) % rest.calls.length).find(i => !rest.calls[i])
     if (rest.open && !rest.whole) this.choose(b.id, next ?? this.call)
     else this.toNext(b.id)
@@ -248,13 +334,15 @@ export class Station {
   }
 
   /** Takes the last word back and leads to where it was said, also on a board that was left long ago. */
-  async undo(): Promise<void> {
-    const step = this.history.at(-1)
+  async undo(at: number): Promise<void> {
+    if (at - this.undoneAt < dwell) return this.tell('tooFast') // a trembling tap takes back one decision
+    this.undoneAt = at
+    const step = this.history.findLast(s => s.author === this.author)
     if (!step) return this.tell('nothingToUndo')
     const refused = this.outbox.refused.find(s => s.id === step.saying)
     if (refused) this.outbox.drop(refused.id)
     else if (!this.record(step.board, step.words.map(of => ({ id: newID(), kind: 'withdrawn', judgement: 0, defectId: 0, comment: '', of, ...nothing })))) return
-    this.history = this.history.slice(0, -1)
+    this.history = this.history.filter(s => s !== step)
     this.decided = Math.max(0, this.decided - 1)
     this.remember()
     if (!this.queue.boards.some(b => b.id === step.board)) await this.fetch(step.board).catch((e: unknown) => this.missed(e))
@@ -263,18 +351,20 @@ export class Station {
 
   retry(): void { this.outbox.retry(); void this.look() }
   drop(id: string): void {
+    if (this.history.some(s => s.saying === id)) this.decided = Math.max(0, this.decided - 1)
     this.history = this.history.filter(s => s.saying !== id)
+    this.remember()
     this.outbox.drop(id)
   }
 
-  private record(board: string, words: Word[]): Step | undefined {
-    const operator = this.operator()
+  private record(board: string, words: Word[], on?: Pick<Saying, 'revision' | 'seen'>): Step | undefined {
+    const operator = this.author
     if (!operator) return void this.tell('name')
     if (this.outbox.waiting >= ahead) return void this.tell('ahead')
     const saying = newID()
     this.notice = undefined
-    this.outbox.add({ id: saying, board, operator, words })
-    return { saying, board, call: this.call, words: words.map(w => w.id) }
+    this.outbox.add({ id: saying, board, operator, words, ...on })
+    return { saying, author: operator, board, call: this.call, words: words.map(w => w.id) }
   }
 
   private remember(): void {
@@ -296,12 +386,4 @@ export class Station {
     this.currentID = '' // nothing to do
     this.call = 0
   }
-}
-
-let last = 0
-/** Sorts by time and is used once. crypto.randomUUID is missing where the page comes over plain HTTP from another machine. */
-export function newID(): string {
-  last = Math.max(last + 1, Date.now())
-  const random = crypto.getRandomValues(new Uint8Array(10))
-  return last.toString(36).padStart(9, '0') + '-' + Array.from(random, b => b.toString(16).padStart(2, '0')).join('')
 }

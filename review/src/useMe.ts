@@ -1,6 +1,5 @@
 import { useEffect, useState } from 'react'
-import { setOperator } from './settings.ts'
-import { loginWanted, user, type Me } from './node.ts'
+import { loginWanted, user, userInDoubt, type Me } from './node.ts'
 
 /** Whom the node takes the user for: undefined until it has said so, null where he has to log in. */
 export function useMe(): [Me | null | undefined, (me: Me) => void] {
@@ -15,9 +14,10 @@ export function useMe(): [Me | null | undefined, (me: Me) => void] {
       else timer = setTimeout(() => void ask(), 2000) // it is away, or he logs in meanwhile
     }
     addEventListener(loginWanted, stranger)
+    const again = () => { clearTimeout(timer); void ask() }
+    addEventListener(userInDoubt, again)
     void ask()
-    return () => { over = true; clearTimeout(timer); removeEventListener(loginWanted, stranger) }
+    return () => { over = true; clearTimeout(timer); removeEventListener(loginWanted, stranger); removeEventListener(userInDoubt, again) }
   }, [])
-  useEffect(() => { if (me?.name) setOperator(me.name) }, [me])
   return [me, setMe]
 }

@@ -33,6 +33,7 @@ export interface Result {
   announced: { verdict: string; source: string; reason: string; at: string | null }[]
   dispositions: Disposition[]
   received: string | null
+  revision: string
 }
 
 export interface ClassRule {

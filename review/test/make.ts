@@ -18,5 +18,5 @@ export const result = (id: string, second: number, calls = 1, more: Partial<Resu
   image: { format: 'IMAGE_FORMAT_PNG', width: 100, height: 100, state: 'IMAGE_STATE_KEPT' },
   judgements: [judgement(Array.from({ length: calls }, (_, i) => defect(i + 1)))],
   announced: [{ verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT', at: null }],
-  dispositions: [], received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(), ...more,
+  dispositions: [], revision: '1', received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(), ...more,
 })

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
-import type { Word } from '../src/board.ts'
+import type { Kind, Word } from '../src/board.ts'
 import { Refused, type Node } from '../src/node.ts'
+import { dwell } from '../src/sight.ts'
 import { Station } from '../src/station.ts'
 import type { Result } from '../src/wire.ts'
 import { result } from './make.ts'
@@ -24,22 +25,34 @@ function fakeNode(boards: Result[]) {
     words: (id: string) => boards.find(b => b.id === id)!.dispositions.map(d => d.kind),
     open: async () => ({ results: boards.filter(b => !b.dispositions.length), nextCursor: '', left: boards.filter(b => !b.dispositions.length).length, missing: n.missing }),
     result: async (id: string) => boards.find(b => b.id === id)!,
+    withSerial: async (serial: string) => boards.filter(b => b.frame?.serial === serial),
     members: async () => ({ members: [], warnings: [], differences: [] }),
     ready: async () => ({ ready: true, reasons: [], warnings: [] }),
     recipe: async () => ({ references: [], classes: {}, pxPerMm: {} }),
-    say: async (id: string, operator: string, words: Word[]) => {
+    say: async (id: string, operator: string, words: Word[], revision?: string) => {
       n.calls++
       if (n.fault) throw n.fault
       const at = boards.findIndex(b => b.id === id), had = boards[at].dispositions
       const fresh = words.filter(w => !had.some(d => d.id === w.id)).map(w => ({ ...w, operator, at: null }))
-      return (boards[at] = { ...boards[at], dispositions: [...had, ...fresh], effective: { verdict: 'VERDICT_PASS', source: 'SOURCE_OPERATOR', reason: '' } })
+      if (!fresh.length) return boards[at]
+      if (revision && revision !== boards[at].revision) throw new Refused('stale', 412)
+      return (boards[at] = { ...boards[at], revision: `${Number(boards[at].revision) + 1}`, dispositions: [...had, ...fresh], effective: { verdict: 'VERDICT_PASS', source: 'SOURCE_OPERATOR', reason: '' } })
     },
   }
   return n satisfies Node
 }
 
-async function begin(node: Node, lasting = storage(), session = storage()) {
-  const station = new Station(node, lasting, session, () => 'Li Na')
+let clock = 0
+
+/** Looks at the picture for long enough, then decides. */
+function decide(s: Station, kind: Kind, missed?: Parameters<Station['say']>[2]): void {
+  s.shown(s.snapshot().scene, 'drawn', clock)
+  s.say(kind, clock += dwell, missed)
+}
+
+async function begin(node: Node, lasting = storage(), session = storage(), author = 'Li Na') {
+  const station = new Station(node, lasting, session)
+  station.setAuthor(author)
   const stop = station.start()
   await soon(() => expect(station.snapshot().loading).toBe(false))
   stop()
@@ -50,19 +63,19 @@ test('a word shows at once and leads on; undo leads back over boards, also after
   const node = fakeNode([result('a', 1, 2), result('b', 2, 1)]), lasting = storage(), session = storage()
   let s = await begin(node, lasting, session)
   expect([s.snapshot().current?.id, s.snapshot().call]).toEqual(['a', 0])
-  s.say('false_call')
+  decide(s, 'false_call')
   expect([s.snapshot().current?.id, s.snapshot().call]).toEqual(['a', 1])
-  s.say('real')
+  decide(s, 'real')
   expect(s.snapshot().current?.id).toBe('b')
-  s.say('judged_bad')
+  decide(s, 'judged_bad')
   expect(s.snapshot().current).toBeUndefined()
   await soon(() => expect(s.snapshot().waiting).toBe(0))
 
   s = await begin(node, lasting, session)
   expect(s.snapshot().queue.boards).toHaveLength(0)
-  await s.undo()
+  await s.undo(clock += dwell)
   expect(s.snapshot().current?.id).toBe('b')
-  await s.undo()
+  await s.undo(clock += dwell)
   expect([s.snapshot().current?.id, s.snapshot().call]).toEqual(['a', 1])
   await soon(() => expect(node.words('a')).toEqual(['false_call', 'real', 'withdrawn']))
   expect(node.words('b')).toEqual(['judged_bad', 'withdrawn'])
@@ -72,7 +85,7 @@ test('while the node is away the page runs ahead by five words, keeps them over 
   const node = fakeNode([result('a', 1, 9)]), lasting = storage()
   const s = await begin(node, lasting)
   node.fault = new Error('no answer')
-  for (let i = 0; i < 7; i++) s.say('false_call')
+  for (let i = 0; i < 7; i++) decide(s, 'false_call')
   expect([s.snapshot().waiting, s.snapshot().notice, s.snapshot().call]).toEqual([5, 'ahead', 5])
   node.fault = undefined
   await begin(node, lasting)
@@ -86,11 +99,11 @@ test('a word that the node refuses is named and kept, and the others go on', asy
   const node = fakeNode([result('a', 1, 1), result('b', 2, 1)])
   const s = await begin(node)
   node.fault = new Refused('no such result', 404)
-  s.say('real')
+  decide(s, 'real')
   await soon(() => expect(s.snapshot().refused).toMatchObject([{ board: 'a', refused: 'no such result' }]))
   expect(s.said(s.snapshot().queue.boards[0]).open).toBe(true)
   node.fault = undefined
-  s.say('real')
+  decide(s, 'real')
   await soon(() => expect(node.words('b')).toEqual(['real']))
   s.retry()
   await soon(() => expect(node.words('a')).toEqual(['real']))
@@ -98,11 +111,11 @@ test('a word that the node refuses is named and kept, and the others go on', asy
 
 test('nobody decides without a name', async () => {
   const node = fakeNode([result('a', 1, 1)])
-  const s = new Station(node, storage(), storage(), () => '')
+  const s = new Station(node, storage(), storage())
   const stop = s.start()
   await soon(() => expect(s.snapshot().current?.id).toBe('a'))
   stop()
-  s.say('real')
+  decide(s, 'real')
   expect([s.snapshot().notice, node.calls]).toEqual(['name', 0])
 })
 
@@ -122,10 +135,64 @@ test('a node that does not answer is named, and its boards stay', async () => {
 test('a missed defect is recorded with its class and place, and the chosen one still waits', async () => {
   const node = fakeNode([result('a', 1, 2)])
   const s = await begin(node), box = { x1: 1, y1: 2, x2: 3, y2: 4 }
-  s.say('escape', { class: 'spur', code: 'E7', box })
+  decide(s, 'escape', { class: 'spur', code: 'E7', box })
   expect([s.snapshot().current?.id, s.snapshot().call]).toEqual(['a', 0])
   expect(s.said(s.snapshot().current!).missed).toMatchObject([{ kind: 'escape', class: 'spur', code: 'E7', box }])
   await soon(() => expect(node.words('a')).toEqual(['escape']))
-  await s.undo()
+  await s.undo(clock += dwell)
   expect(s.said(s.snapshot().queue.boards[0]).missed).toEqual([])
+})
+
+test('a decision counts only after its picture was on the screen for a moment', async () => {
+  const s = await begin(fakeNode([result('a', 1, 1), result('b', 2, 1), result('c', 3, 1)])), first = s.snapshot().scene
+  const tried = (kind: Kind, at: number) => { s.say(kind, at); return s.snapshot().notice ?? s.snapshot().current?.id }
+  expect(tried('false_call', 1000)).toBe('tooSoon')
+  s.shown(first, 'loading', 0)
+  expect([tried('false_call', 1000), tried('judged_good', 1000)]).toEqual(['tooSoon', 'tooSoon'])
+  s.shown(first, 'drawn', 1000)
+  expect([tried('false_call', 999 + dwell), tried('false_call', 1000 + dwell)]).toEqual(['tooSoon', 'b'])
+  s.shown(first, 'drawn', 1000) // a late report about the board before
+  expect(tried('false_call', 2000)).toBe('tooSoon')
+  s.shown(s.snapshot().scene, 'missing', 2000)
+  expect([tried('false_call', 3000), tried('judged_good', 3000)]).toEqual(['notDrawn', 'c'])
+  await s.undo(4000)
+  await s.undo(4050)
+  expect(s.snapshot().decided).toBe(1)
+})
+
+test('waiting decisions keep their order when the clock is set back, and none is stale for the one before it', async () => {
+  const node = fakeNode([result('a', 1, 3)]), away = { ...node, say: () => new Promise<Result>(() => {}) }, lasting = storage()
+  for (const [i, kind] of (['false_call', 'real', 'judged_bad'] as const).entries()) {
+    vi.setSystemTime(1e12 - i * 3600_000)
+    decide(await begin(away, lasting), kind)
+  }
+  vi.useRealTimers()
+  await begin(node, lasting)
+  await soon(() => expect(node.words('a')).toEqual(['false_call', 'real', 'judged_bad']))
+})
+
+test("an answer that was lost does not carry the next decision past another person's", async () => {
+  const node = fakeNode([result('a', 1, 2)]), lasting = storage(), engineer = await begin(node, storage(), storage(), 'engineer')
+  const li = await begin({ ...node, say: (...all) => node.say(...all).then(() => new Promise(() => {})) }, lasting)
+  decide(li, 'false_call')
+  decide(li, 'judged_good')
+  await engineer.open('a')
+  decide(engineer, 'real')
+  const morning = await begin(node, lasting)
+  await soon(() => expect(morning.snapshot().stale).toHaveLength(1))
+  expect(node.words('a')).toEqual(['false_call', 'real'])
+})
+
+test("nobody sends, sees or undoes another person's waiting decisions", async () => {
+  const node = fakeNode([result('a', 1, 1)]), s = await begin(node)
+  node.fault = new Error('no answer')
+  decide(s, 'judged_good')
+  s.setAuthor('Anna')
+  node.fault = undefined
+  await s.undo(clock += dwell)
+  s.retry()
+  expect(s.snapshot()).toMatchObject({ notice: 'nothingToUndo', waiting: 0, left: 1, ofOthers: [{ operator: 'Li Na' }] })
+  expect(node.words('a')).toEqual([])
+  s.setAuthor('Li Na')
+  await soon(() => expect(node.words('a')).toEqual(['judged_good']))
 })
