@@ -66,7 +66,7 @@ func (b *Book) replace(old *entry, key string) *entry {
 
 func readKeyFile(path string) (string, error) {
 	text, err := os.ReadFile(path)
-	key := strings.TrimSpace(string(text))
+	key := strings.TrimSpace(string(inspection.PlainText(text)))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", fmt.Errorf("%s does not exist: write a key into it with `openssl rand -base64 32`", path)

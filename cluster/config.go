@@ -48,7 +48,7 @@ func (c Config) validate() error {
 func ParseKeys(file []byte) ([][]byte, error) {
 	var keys [][]byte
 	n := 0
-	for line := range strings.Lines(string(file)) {
+	for line := range strings.Lines(string(inspection.PlainText(file))) {
 		n++
 		if line = strings.TrimSpace(line); line == "" {
 			continue

@@ -86,7 +86,7 @@ func (w WebhookConfig) webhook() (hook delivery.Webhook, err error) {
 			return hook, fmt.Errorf("ca_file: %w", err)
 		}
 		hook.RootCAs = x509.NewCertPool()
-		if !hook.RootCAs.AppendCertsFromPEM([]byte(strings.TrimPrefix(string(pem), "\ufeff"))) {
+		if !hook.RootCAs.AppendCertsFromPEM(inspection.PlainText(pem)) {
 			return hook, fmt.Errorf("ca_file %s holds no certificate: export the CA's certificate as PEM (Base-64)", w.CAFile)
 		}
 	}

@@ -35,7 +35,7 @@ func ReadCredential(path string) (*Credential, error) {
 		return nil, fmt.Errorf("read the credential: %w", err)
 	}
 	c := &Credential{}
-	if err := json.Unmarshal(text, c); err != nil || c.Key == "" || len(c.Addresses) == 0 {
+	if err := json.Unmarshal(inspection.PlainText(text), c); err != nil || c.Key == "" || len(c.Addresses) == 0 {
 		return nil, fmt.Errorf("%w: %s is no credential: it is what 'assay keys create' prints", inspection.ErrInvalid, path)
 	}
 	return c, nil

@@ -34,7 +34,7 @@ func PartJSON(p inspection.Part) ([]byte, error) {
 // which line is none.
 func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 	number := 0
-	for line := range strings.Lines(string(file)) {
+	for line := range strings.Lines(string(inspection.PlainText(file))) {
 		number++
 		if line = strings.TrimSpace(line); line == "" {
 			continue

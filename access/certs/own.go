@@ -29,7 +29,7 @@ func (c Config) read() (t texts, err error) {
 		if err != nil {
 			return texts{}, fmt.Errorf("%s: %w: let it name a PEM file that the node's user may read", f.setting, err)
 		}
-		*f.text = string(text)
+		*f.text = string(inspection.PlainText(text))
 	}
 	return t, nil
 }

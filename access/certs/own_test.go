@@ -213,3 +213,21 @@ func TestChainAndRevocationListOfThePlant(t *testing.T) {
 		t.Errorf("without the root: got warnings %q, want one; and callers must trust the CA below it", w)
 	}
 }
+
+func TestPEMFilesFromWindows(t *testing.T) {
+	windows := func(text []byte) []byte { return []byte("\ufeff" + strings.ReplaceAll(string(text), "\n", "\r\n")) }
+	plant, f := open(t, certs.Config{Dir: t.TempDir()}), ownFiles(t)
+	cert, key := pair(t, plant)
+	ca, err := plant.Authority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string][]byte{"tls.crt": cert, "tls.key": key, "ca.crt": plant.Trust(), "ca.pem": ca} {
+		f.write(name, windows(text))
+	}
+	for _, cfg := range []certs.Config{f.want, {Dir: f.dir}} {
+		if got := open(t, cfg).Trust(); string(got) != string(plant.Trust()) {
+			t.Errorf("callers are told to trust %s, want the plant's CA", got)
+		}
+	}
+}

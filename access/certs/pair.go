@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // encodePair writes a key and certificates as PEM.
@@ -42,6 +44,7 @@ func readPair(path string) (*ecdsa.PrivateKey, []*x509.Certificate, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	text = inspection.PlainText(text)
 	var key *ecdsa.PrivateKey
 	for rest := text; ; {
 		var block *pem.Block

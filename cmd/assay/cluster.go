@@ -48,7 +48,7 @@ func (a *app) clusterCommand() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.AddCommand(&cobra.Command{
+	cmd.AddCommand(a.withSecretFile(&cobra.Command{
 		Use:   "invite",
 		Short: "Print a file by which one new node may join, within an hour",
 		Long: "Print a file by which one new node may join, once, within an hour: 'assayd join FILE' takes it there. It is a secret. This is an admin's,\n" +
@@ -63,7 +63,7 @@ func (a *app) clusterCommand() *cobra.Command {
 				return a.printCredential(wire.Credential{Name: "a new node", Role: "invited", Addresses: resp.GetAddresses(), Key: resp.GetKey(), CA: resp.GetCa()})
 			})
 		},
-	})
+	}))
 	return cmd
 }
 

@@ -103,7 +103,7 @@ func (a *app) receiveCommand() *cobra.Command {
 		Short: "Receive what a node tells of parts, and print a line for each message",
 		Long: "Receive what a node tells of parts, check the signature, and print a line for each message: a receiver to try\n" +
 			"delivery.webhooks with. It takes what is signed with a secret of the file, and ends with Ctrl-C.",
-		Example: "  openssl rand -base64 32 > mes.secret\n" +
+		Example: "  (umask 077; openssl rand -base64 32 > mes.secret)\n" +
 			"  assay receive --secret-file mes.secret &\n" +
 			"  assayd --set 'delivery.webhooks=[{name: mes, url: \"http://127.0.0.1:7073/\", secret_file: mes.secret}]'",
 		Args: args(0, 0, "none"),

@@ -24,7 +24,7 @@ func (a *app) keysCommand() *cobra.Command {
 		Args: args(0, 0, "create, list or revoke"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.createKeyCommand(), a.listKeysCommand(), a.revokeKeyCommand())
+	cmd.AddCommand(a.withSecretFile(a.createKeyCommand()), a.listKeysCommand(), a.revokeKeyCommand())
 	return cmd
 }
 
@@ -42,7 +42,7 @@ func (a *app) createKeyCommand() *cobra.Command {
 		Short: "Make a key, and print the file that its holder needs",
 		Long: "Make a key, and print the file that its holder needs: addresses, key, and the certificate by which he knows the node. It is\n" +
 			"printed once. 'assay --as FILE' and $ASSAY_CREDENTIAL take it.\n\n" + asksOnly,
-		Example: "  assay keys create top --role camera --line L3 > top.assay\n  assay keys create mes --role mes > mes.assay",
+		Example: "  assay keys create top --role camera --line L3 --out top.assay\n  assay keys create mes --role mes --out mes.assay",
 		Args:    args(1, 1, "the name of who gets it"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			key.Name = args[0]

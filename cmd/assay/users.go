@@ -8,10 +8,12 @@ import (
 	"io"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -106,11 +108,18 @@ func (a *app) listAccounts(accounts []*assayv1.Account) error {
 // readPassword asks at a terminal, twice and without showing it, and reads a line elsewhere.
 func readPassword(in io.Reader) (string, error) {
 	if in != os.Stdin || !term.IsTerminal(int(os.Stdin.Fd())) {
-		line, err := bufio.NewReader(in).ReadString('\n')
+		r := bufio.NewReader(in)
+		text, err := r.ReadBytes('\n')
+		if err == nil && !utf8.Valid(text) { // in UTF-16 that byte may be half of any character
+			var rest []byte
+			rest, err = io.ReadAll(r)
+			text = append(text, rest...)
+		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return "", fmt.Errorf("read the password: %w", err)
 		}
-		return strings.TrimRight(line, "\r\n"), nil
+		line, _, _ := strings.Cut(string(inspection.PlainText(text)), "\n")
+		return strings.TrimRight(line, "\r"), nil
 	}
 	var typed [2]string
 	for i, ask := range []string{"Password: ", "Again: "} {

@@ -26,14 +26,14 @@ const pushChunk = 1 << 20
 const activationTime = 10 * time.Minute
 
 func (a *app) pushCommand() *cobra.Command {
-	as := ""
+	named := ""
 	cmd := &cobra.Command{
 		Use:   "push folder",
 		Short: "Bring a model version to the node, beside those that it has",
 		Long: "Bring a model version to the node, beside those that it has. Nothing is activated. The folder is that of the version, as\n" +
 			"in a repository: its last two names are the model's name and the version's number. A version is never changed: pushed\n" +
 			"again it is left as it is, and with other files it is refused.\n\n" + asksOnly,
-		Example: "  assay models push my-models/scratch-net/2\n  assay models push export/ --as scratch-net@3",
+		Example: "  assay models push my-models/scratch-net/2\n  assay models push export/ --name scratch-net@3",
 		Args:    args(1, 1, "one folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(args[0])
@@ -41,15 +41,15 @@ func (a *app) pushCommand() *cobra.Command {
 				return err
 			}
 			name, version := filepath.Base(filepath.Dir(dir)), filepath.Base(dir)
-			if as != "" {
-				if name, version, err = nameAndVersion(as); err != nil {
+			if named != "" {
+				if name, version, err = nameAndVersion(named); err != nil {
 					return err
 				}
 			}
 			return a.push(cmd.Context(), dir, name, version)
 		},
 	}
-	cmd.Flags().StringVar(&as, "as", "", "name@version, where the folder is not called so")
+	cmd.Flags().StringVar(&named, "name", "", "name@version, where the folder is not called so")
 	return cmd
 }
 

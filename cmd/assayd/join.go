@@ -15,7 +15,7 @@ func joinCommand(load func() (node.Config, error)) *cobra.Command {
 		Short: "Make this machine's node one of a cluster, before its first start",
 		Long: "Get what a node of a cluster needs from the one that printed the invitation ('assay cluster invite'), and put it in the data\n" +
 			"directory. An invitation holds for an hour, and for one node. What is printed belongs into the node's configuration.",
-		Example: "  assay cluster invite > node2.invite                # on a node of the cluster\n  assayd join node2.invite >> assay.yaml             # on the new one",
+		Example: "  assay cluster invite --out node2.invite            # on a node of the cluster\n  assayd join node2.invite >> assay.yaml             # on the new one",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("%w: give the file that 'assay cluster invite' printed", errUsage)

@@ -18,7 +18,7 @@ class Credential:
     """
 
     def __init__(self, path: Path) -> None:
-        with open(path, encoding="utf-8") as file:
+        with open(path, "rb") as file:  # given bytes, json reads a byte-order mark and UTF-16, as Windows writes them
             try:
                 content = json.load(file)
                 self.addresses: list[str] = list(content["addresses"])

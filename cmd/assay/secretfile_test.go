@@ -1,0 +1,72 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/camera/pythontest"
+	"github.com/assay-vision/assay/cluster"
+	"github.com/assay-vision/assay/proto"
+)
+
+func TestSecretFilesAreTheirOwnersAlone(t *testing.T) {
+	data, dir := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	node(t, "node.data_dir="+data, "listen.http=0.0.0.0:0")
+	for _, c := range []struct {
+		command, file string
+		status        int
+	}{
+		{"keys create a --role boss", "a", 1}, // leaves no file behind
+		{"cluster invite", "a", 1},            // takes the flag too; this node has no cluster
+		{"keys create a --role mes", "a", 0},
+		{"keys create b --role mes", "a", 1}, // overwrites nothing, and makes no key
+		{"keys create b --role mes", "b", 0},
+	} {
+		args := append(strings.Fields(c.command), "--out", filepath.Join(dir, c.file))
+		if out, errs, status := assay(t, []string{"ASSAYD_NODE__DATA_DIR=" + data}, args...); status != c.status || out != "" {
+			t.Fatalf("%s: exit status %d, want %d and no output\n%s%s", c.command, status, c.status, out, errs)
+		}
+	}
+	for _, file := range []string{"a", "b"} {
+		path := filepath.Join(dir, file)
+		if c, err := proto.ReadCredential(path); err != nil || c.Name != file {
+			t.Errorf("%s: got %+v, %v; want the credential of that name", file, c, err)
+		}
+		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
+			t.Errorf("%s: got %v, %v; want mode 0600", file, info, err)
+		}
+	}
+}
+
+func TestSecretsFromWindowsAreRead(t *testing.T) {
+	for name, encode := range map[string]func(line string) string{
+		"CRLF":  func(line string) string { return line + "\r\n" },
+		"UTF-8": func(line string) string { return "\ufeff" + line + "\r\n" },
+		"UTF-16": func(line string) string {
+			return "\xff\xfe" + strings.Join(strings.Split(line+"\r\n", ""), "\x00") + "\x00"
+		},
+	} {
+		key := []byte(encode(strings.Repeat("YWFh", 8)))
+		for what, parse := range map[string]func([]byte) ([][]byte, error){"gossip key": cluster.ParseKeys, "webhook secret": proto.ParseSecrets} {
+			if got, err := parse(key); err != nil || string(got[0]) != strings.Repeat("a", 24) {
+				t.Errorf("%s, %s: got %q, %v; want 24 times a", name, what, got, err)
+			}
+		}
+		if got, err := readPassword(strings.NewReader(encode("correct horse"))); err != nil || got != "correct horse" {
+			t.Errorf("%s, password: got %q, %v; want correct horse", name, got, err)
+		}
+		path := filepath.Join(t.TempDir(), "top.assay")
+		if err := os.WriteFile(path, []byte(encode(`{"key": "k", "addresses": ["node:1"]}`)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := proto.ReadCredential(path); err != nil {
+			t.Errorf("%s, credential: %v", name, err)
+		}
+		const read = "import sys; from assay_camera._credential import Credential; Credential(sys.argv[1])"
+		if out, err := pythontest.Command(t.Context(), t, "-c", read, path).CombinedOutput(); err != nil {
+			t.Errorf("%s, credential in Python: %v\n%s", name, err, out)
+		}
+	}
+}

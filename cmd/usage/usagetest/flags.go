@@ -1,0 +1,30 @@
+// Package usagetest checks a program's tree of commands.
+package usagetest
+
+import (
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// NoShadowedFlags fails for each flag at or below cmd that has the name or shorthand of an inherited one.
+// Cobra takes the nearer flag without a warning.
+func NoShadowedFlags(t *testing.T, cmd *cobra.Command) {
+	t.Helper()
+	check := func(own *pflag.Flag) {
+		cmd.VisitParents(func(parent *cobra.Command) {
+			inherited := parent.PersistentFlags()
+			for _, f := range []*pflag.Flag{inherited.Lookup(own.Name), inherited.ShorthandLookup(own.Shorthand)} {
+				if f != nil && f != own {
+					t.Errorf("--%s of %q hides --%s of %q: rename it", own.Name, cmd.CommandPath(), f.Name, parent.CommandPath())
+				}
+			}
+		})
+	}
+	cmd.Flags().VisitAll(check)
+	cmd.PersistentFlags().VisitAll(check)
+	for _, sub := range cmd.Commands() {
+		NoShadowedFlags(t, sub)
+	}
+}
