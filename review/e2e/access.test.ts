@@ -7,13 +7,13 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { ListResults } from '../src/wire.ts'
 import { patience, press, startBrowser } from './demo.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-access-')), data = join(dir, 'data')
 const assay = (args: string[], input = '') =>
-  execFileSync('../bin/assay', ['--addr', `unix:${data}/control.sock`, ...args], { input, encoding: 'utf8', timeout: patience })
+  execFileSync('../bin/assay', ['--addr', `unix:${data}/control.sock`, ...args], { input, stdio: 'pipe', encoding: 'utf8', timeout: patience })
 let node: ChildProcess, browser: Browser, address: string
 
 beforeAll(async () => {
@@ -30,6 +30,7 @@ beforeAll(async () => {
     })
     node.on('exit', code => failed(new Error(`the node ended with ${code}:\n${said}`)))
   })
+  await vi.waitFor(() => assay(['status']), { timeout: patience, interval: 500 }) // stream waits only 10 s for the model
   const pictures = readdirSync(join(dir, 'set/images')).filter(f => f.endsWith('.jpg')).map(f => join(dir, 'set/images', f))
   for (const line of ['L3', 'L4']) assay(['stream', '--recipe', 'rendered-detect', '--reference', 'test-p00', '--line', line, ...pictures])
   for (const name of ['anna', 'li']) assay(['users', 'add', name, '--role', 'reviewer', '--line', 'L3'], 'correct horse\n')

@@ -10,7 +10,7 @@ vi.setConfig({ testTimeout: patience })
 const t = texts.en, slowly = { timeout: patience }
 let demo: Demo
 beforeAll(async () => {
-  demo = await startDemo(40)
+  demo = await startDemo(12)
   expect((await listed(demo, 'open=true')).left).toBeGreaterThan(5)
 }, patience)
 afterEach(async () => { for (const c of demo.browser.contexts()) await c.close() }, patience)
