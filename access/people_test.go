@@ -206,7 +206,7 @@ func TestAccountsAreLearned(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = ended(valid, t)
-	if string(inspection.DigestActs(here.Acts())) != string(inspection.DigestActs(there.Acts())) {
+	if len(inspection.NewerActs(here.Acts(), there.Acts()))+len(inspection.NewerActs(there.Acts(), here.Acts())) > 0 {
 		t.Error("two nodes that know the same have another digest")
 	}
 }

@@ -44,8 +44,7 @@ const (
 	Decide                  // say of a result what is so
 	Assign                  // say what a line makes and which serial a part has, and be told of parts again
 	Manage                  // bring in, activate, measure and remove models
-	Peer                    // judge and settle with this node, as another one
-	Share                   // learn what was decided for all nodes, as another one that proved who it is
+	Peer                    // have frames judged by this node, as another one
 	Join                    // get what a node of this cluster needs
 	Known                   // hear who he is, whoever he is
 	Anybody                 // no credential is needed
@@ -61,7 +60,7 @@ var rights = map[Role][]Right{
 	Engineer: {Observe, Read, Manage},
 	Invited:  {Join},
 	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage},
-	Node:     {Observe, Read, Decide, Assign, Peer, Share}, // for whoever asked it
+	Node:     {Observe, Read, Peer},
 }
 
 // Roles returns the roles that a key may have, the least powerful first.
@@ -72,8 +71,8 @@ func (r Role) May(right Right) bool {
 	return right == Anybody || right == Known && r != "" || r == Admin && !right.nodesOnly() || slices.Contains(rights[r], right)
 }
 
-// nodesOnly reports whether only a node's certificate grants a right: verdicts and keys are taken from nobody else.
-func (r Right) nodesOnly() bool { return r == Peer || r == Share }
+// nodesOnly reports whether only a node's certificate grants a right: verdicts are taken from nobody else.
+func (r Right) nodesOnly() bool { return r == Peer }
 
 // Having returns the roles of keys that have a right.
 func Having(right Right) []Role {

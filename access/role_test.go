@@ -10,7 +10,7 @@ import (
 )
 
 func TestRights(t *testing.T) {
-	all := []access.Right{access.Administer, access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.Peer, access.Share, access.Join, access.Known}
+	all := []access.Right{access.Administer, access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.Peer, access.Join, access.Known}
 	for role, may := range map[access.Role][]access.Right{
 		"":              nil,
 		"unknown":       {access.Known},
@@ -20,9 +20,9 @@ func TestRights(t *testing.T) {
 		access.MES:      {access.Observe, access.Read, access.Assign, access.Known},
 		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Known},
 		access.Engineer: {access.Observe, access.Read, access.Manage, access.Known},
-		access.Node:     {access.Observe, access.Read, access.Decide, access.Assign, access.Peer, access.Share, access.Known},
+		access.Node:     {access.Observe, access.Read, access.Peer, access.Known},
 		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.Known},
-		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer || r == access.Share }),
+		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer }),
 	} {
 		refused := inspection.ErrForbidden
 		if role == "" {

@@ -181,7 +181,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 func TestNotes(t *testing.T) {
 	ns := newNotes()
 	drop := func(first, last uint64, reason string) *note {
-		return ns.drop(&Ticket{}, inspection.Drop{First: first, Last: last, Reason: reason})
+		return ns.drop(inspection.Drop{First: first, Last: last, Reason: reason})
 	}
 	told := func(seq uint64) *note {
 		ticket := &Ticket{}

@@ -102,7 +102,7 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 	o.Dropped, o.Err = true, err
 	s.stats.Dropped++
 	seq := o.Frame.Key.Seq
-	s.forget(s.notes.drop(t, inspection.Drop{
+	s.forget(s.notes.drop(inspection.Drop{
 		Key: s.key, First: seq, Last: seq, Reason: reason, Simulated: o.Frame.Simulated, At: time.Now(),
 		Serial: o.Frame.Serial, RunID: o.Frame.RunID, Recipe: o.Frame.Recipe, Detail: inspection.CutDetail(err.Error()),
 	}))

@@ -131,7 +131,7 @@ func (s *Stream) next(l *link) (msg *assayv1.InspectRequest, image *inspection.B
 		}
 		if !l.retiring {
 			if n := s.notes.next(); n != nil {
-				return n.request(l.welcome.GetNode()), nil, true
+				return n.request(), nil, true
 			}
 		}
 		var pause time.Duration
@@ -176,7 +176,6 @@ func (s *Stream) pick() (k *kept, pause time.Duration) {
 func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
 	header, now := proto.FromFrame(k.frame), time.Now()
 	header.Age, header.Sent = durationpb.New(max(now.Sub(k.taken), time.Nanosecond)), sendTime(s.began, now)
-	header.Tried = k.had(l.welcome.GetNode())
 	budget, left := s.termsOf(k.frame.Recipe).budget, time.Until(k.deadline)
 	switch {
 	case k.deadline.IsZero():

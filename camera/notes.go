@@ -1,7 +1,6 @@
 package camera
 
 import (
-	"slices"
 	"time"
 
 	pb "google.golang.org/protobuf/proto"
@@ -24,29 +23,16 @@ const (
 type note struct {
 	announced *assayv1.Announced
 	drop      *inspection.Drop
-	ticket    *Ticket   // of announced
-	frames    []*Ticket // that it is about
+	ticket    *Ticket // of announced
 	sent      time.Time
 }
 
-// request makes the message for a node, which from now on may know of the frames. The caller holds the stream's mu.
-func (n *note) request(node string) *assayv1.InspectRequest {
-	var tried []string
-	for _, t := range n.frames {
-		for _, other := range t.had(node) {
-			if !slices.Contains(tried, other) {
-				tried = append(tried, other)
-			}
-		}
-	}
+// request makes the message for a node. The caller holds the stream's mu.
+func (n *note) request() *assayv1.InspectRequest {
 	if n.announced != nil {
-		m := pb.CloneOf(n.announced)
-		m.Tried = tried
-		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: m}}
+		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: pb.CloneOf(n.announced)}}
 	}
-	d := *n.drop
-	d.Tried = tried
-	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: proto.FromDrop(d)}}
+	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: proto.FromDrop(*n.drop)}}
 }
 
 // notes keeps them in order until each is acknowledged. The caller holds the stream's mu.
@@ -68,20 +54,19 @@ func (ns *notes) len() int { return len(ns.waiting) + len(ns.announced) + len(ns
 // discarded for it, or nil.
 func (ns *notes) announce(t *Ticket, a inspection.Announcement) *note {
 	seq := t.outcome.Frame.Key.Seq
-	n := &note{announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated), ticket: t, frames: []*Ticket{t}}
+	n := &note{announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated), ticket: t}
 	ns.open[seq] = n
 	ns.waiting = append(ns.waiting, n)
 	return ns.discard()
 }
 
-func (ns *notes) drop(t *Ticket, d inspection.Drop) *note {
+func (ns *notes) drop(d inspection.Drop) *note {
 	// Only a drop that never was on its way may grow: an acknowledgement names it by its first frame alone.
 	if last := ns.grows; last != nil && last.sent.IsZero() && follows(d, *last.drop) {
 		last.drop.Last = d.Last
-		last.frames = append(last.frames, t)
 		return nil
 	}
-	ns.grows = &note{drop: &d, frames: []*Ticket{t}}
+	ns.grows = &note{drop: &d}
 	ns.waiting = append(ns.waiting, ns.grows)
 	return ns.discard()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -402,34 +401,6 @@ func TestFailoverAndHome(t *testing.T) {
 		if d.header.Seq > 2 && d.header.Attempt != 1 { // the second may have gone to the node that was stopped
 			t.Errorf("frame %d was delivered %d times: going home loses no answer", d.header.Seq, d.header.Attempt)
 		}
-	}
-}
-
-// Who gets a frame, or a word on it, hears which other nodes may have it already.
-func TestTheNextNodeHearsWhoHadTheFrame(t *testing.T) {
-	first := newNode(t, func(n *fakeNode) {
-		n.deaf = true
-		n.frame = func(*call, *assayv1.FrameHeader) error { return status.Error(codes.Unavailable, "going down") }
-		n.hello = func(*assayv1.Hello) error {
-			if len(n.deliveries()) > 0 {
-				return status.Error(codes.Unavailable, "gone")
-			}
-			return nil
-		}
-	})
-	second := newNode(t, nil)
-	s := connected(t, testStream(t, nil, first.addr, second.addr))
-	f := picture("a")
-	f.Budget = time.Nanosecond // the gate is told by the camera in any case
-	settled(t, send(t, s, f))
-	settled(t, send(t, s, picture("b")))
-	closeDrained(t, s)
-	got := second.deliveries()
-	if len(first.deliveries()) != 1 || len(got) != 2 || !slices.Equal(got[0].header.Tried, []string{first.addr}) || len(got[1].header.Tried) != 0 {
-		t.Errorf("the second node got %v, want the first frame with the first node's name, and the second with none", got)
-	}
-	if announced, _ := second.notes(); len(announced) != 1 || !slices.Equal(announced[0].Tried, []string{first.addr}) {
-		t.Errorf("announced %v, want it with the first node's name", announced)
 	}
 }
 

@@ -39,21 +39,6 @@ type Ticket struct {
 	acted   chan struct{} // closed when there is a verdict
 	settled chan struct{} // closed when the stream has nothing more to do for the frame
 	outcome Outcome       // guarded by s.mu
-	nodes   []string      // that had the frame or something announced of it, by name; guarded by s.mu
-}
-
-// had notes that a node gets the frame, or something announced of it, and returns the others that did before. The caller holds s.mu.
-func (t *Ticket) had(node string) []string {
-	var others []string
-	for _, n := range t.nodes {
-		if n != node {
-			others = append(others, n)
-		}
-	}
-	if len(others) == len(t.nodes) && node != "" {
-		t.nodes = append(t.nodes, node)
-	}
-	return others
 }
 
 // Verdict waits until there is something to act on: the node's answer, or the camera's own fallback at the deadline. The

@@ -86,7 +86,7 @@ func (b *book) of(k kind) *word {
 // takes reports whether the node would judge such a frame, by its metadata and its own word.
 func (b *book) takes(job inspection.Job, w *word) bool {
 	m := &b.member
-	return m.Protocol == Protocol && m.GRPC != "" && !m.Draining && m.Ready.Has(job) && !(w.lacked && w.lacks == m.Ready)
+	return m.Protocol == inspection.Protocol && m.GRPC != "" && !m.Draining && m.Ready.Has(job) && !(w.lacked && w.lacks == m.Ready)
 }
 
 // travels returns how much longer a frame takes there, because it is sent there and back.

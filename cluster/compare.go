@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"google.golang.org/grpc"
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -24,23 +22,35 @@ type Judged struct {
 }
 
 // Judged asks the other nodes what they can judge. Who does not answer is not in it.
-func (r *Results) Judged(ctx context.Context) map[string][]Judged {
+func (p *Peers) Judged(ctx context.Context) map[string][]Judged {
+	ctx, end := context.WithTimeout(ctx, recipesTimeout)
+	defer end()
 	all := map[string][]Judged{}
 	var mu sync.Mutex
-	r.ask(ctx, func(ctx context.Context, o Member, conn *grpc.ClientConn) error {
-		resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
-		if err != nil {
-			return err
-		}
-		var has []Judged
-		for _, m := range resp.GetRecipes() {
-			has = append(has, Judged{proto.ToRecipeRef(m.GetRef()), proto.ToModelRef(m.GetModel()), m.GetReady()})
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		all[o.Name] = has
-		return nil
-	})
+	var asked sync.WaitGroup
+	for _, o := range p.alive() {
+		asked.Go(func() {
+			_ = inspection.Guard(func() error {
+				conn, err := p.conns.to(o)
+				if err != nil {
+					return err
+				}
+				resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
+				if err != nil {
+					return err
+				}
+				var has []Judged
+				for _, m := range resp.GetRecipes() {
+					has = append(has, Judged{proto.ToRecipeRef(m.GetRef()), proto.ToModelRef(m.GetModel()), m.GetReady()})
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				all[o.Name] = has
+				return nil
+			})
+		})
+	}
+	asked.Wait()
 	return all
 }
 

@@ -15,7 +15,7 @@ func TestAFullExchangeCarriesTheLoad(t *testing.T) {
 		t.Errorf("before anything was told: got %d bytes, want none", len(state))
 	}
 	here.say(id, loadMessage{ID: id, Seq: 1, Load: Load{Threads: 3, Wait: time.Millisecond}}.encode())
-	there.roster.enter(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, here.roster.seen["a"])
+	there.roster.enter(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
 	there.MergeRemoteState(here.LocalState(false), false)
 	if m := (*there.roster.list.Load())[0]; m.Load.Threads != 3 || m.Heard.IsZero() {
 		t.Errorf("got %+v, want its load", m)

@@ -186,24 +186,6 @@ func (m *Membership) Warnings() []string {
 	return all
 }
 
-// Absent names the nodes that belong to the cluster and are not there: those that were members since this node started, by name, and
-// those of Config.Join that cannot be joined, by address.
-func (m *Membership) Absent() []string {
-	gone := m.roster.gone()
-	absent := slices.Collect(maps.Keys(gone))
-	for address, a := range m.unjoined() {
-		known := false
-		for _, at := range gone {
-			known = known || slices.Contains(a.at, at)
-		}
-		if !known {
-			absent = append(absent, address)
-		}
-	}
-	slices.Sort(absent)
-	return absent
-}
-
 // tellLoad gossips this node's load once a pace.
 func (m *Membership) tellLoad(ctx context.Context) {
 	tick := time.NewTicker(m.cfg.Pace)

@@ -2,9 +2,6 @@ package cluster
 
 import "time"
 
-// Protocol is the version of what nodes say to each other. A node raises it when an older one would misunderstand it.
-const Protocol = 1
-
 // Member is another node, as gossip knows it.
 type Member struct {
 	Name     string // node.name, the same after a restart

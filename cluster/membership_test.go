@@ -210,15 +210,15 @@ func TestANodeThatCameIsNotAbsent(t *testing.T) {
 	patient := config("a", "1", address)
 	patient.Pace = time.Minute // and ten of them between two attempts
 	a := joined(t, patient)
-	if got := a.Absent(); !slices.Equal(got, []string{address}) {
-		t.Fatalf("got %q absent, want the address", got)
+	if got := a.Warnings(); len(got) != 1 || !strings.Contains(got[0], address) {
+		t.Fatalf("got warnings %q, want the address", got)
 	}
 	late := config("b", "2", a.Addr())
 	late.Listen = address
 	joined(t, late)
 	until(t, a, "b is there", names("b"))
-	if absent, warnings := a.Absent(), a.Warnings(); len(absent)+len(warnings) != 0 {
-		t.Errorf("got %q absent and warnings %q, want none", absent, warnings)
+	if warnings := a.Warnings(); len(warnings) != 0 {
+		t.Errorf("got warnings %q, want none", warnings)
 	}
 }
 
@@ -286,25 +286,5 @@ func TestParseKeys(t *testing.T) {
 		if err != nil && (strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "openssl")) {
 			t.Errorf("%q: %v tells the key or not the remedy", file, err)
 		}
-	}
-}
-
-// met are the stores of nodes, by name.
-type met map[string]string
-
-func (m met) Met(_ context.Context, node, store string) error {
-	m[node] = store
-	return nil
-}
-
-// A node that starts under a name that is taken is a member until it knows: it is not taken for the other one on an empty disk.
-func TestTwoNodesOfANameAreNotOneThatLostItsData(t *testing.T) {
-	a, b, other := Member{Name: "a", ID: "1", Store: "x"}, Member{Name: "b", ID: "2", Store: "y"}, Member{Name: "b", ID: "3", Store: "z"}
-	known := met{}
-	if err := Meet(t.Context(), []Member{a, b, other}, known); !errors.Is(err, inspection.ErrNotReady) || known["b"] != "" {
-		t.Errorf("got %v and %v, want ErrNotReady and nothing of b", err, known)
-	}
-	if err := Meet(t.Context(), []Member{a, b}, known); err != nil || known["a"] != "x" || known["b"] != "y" {
-		t.Errorf("got %v and %v, want both stores", err, known)
 	}
 }

@@ -17,10 +17,9 @@ type roster struct {
 	list atomic.Pointer[[]Member] // what Members returns; never changed, but replaced
 
 	mu      sync.Mutex
-	alive   map[string]*known         // by ID, as gossip says: a start that was replaced among them, until it is found dead
-	seqs    map[string]uint32         // number of the last load message, by ID
-	changed chan struct{}             // closed, and replaced, at a change that is more than load
-	seen    map[string]netip.AddrPort // every node that ever was a member, by name: where it gossiped last
+	alive   map[string]*known // by ID, as gossip says: a start that was replaced among them, until it is found dead
+	seqs    map[string]uint32 // number of the last load message, by ID
+	changed chan struct{}     // closed, and replaced, at a change that is more than load
 }
 
 // known is a node that is alive, and where it gossips.
@@ -31,7 +30,7 @@ type known struct {
 }
 
 func newRoster(self Member) *roster {
-	r := &roster{self: self, alive: map[string]*known{}, seqs: map[string]uint32{}, changed: make(chan struct{}), seen: map[string]netip.AddrPort{}}
+	r := &roster{self: self, alive: map[string]*known{}, seqs: map[string]uint32{}, changed: make(chan struct{})}
 	r.list.Store(&[]Member{})
 	return r
 }
@@ -85,7 +84,6 @@ func (r *roster) publish(ring bool) {
 	for _, m := range r.alive {
 		if m.GRPC != "" && latest[[2]string{m.Name, m.Store}] == m.ID {
 			list = append(list, m.Member)
-			r.seen[m.Name] = m.at
 		}
 	}
 	slices.SortFunc(list, func(a, b Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
@@ -110,24 +108,12 @@ func (r *roster) rivals(here netip.Addr) []known {
 	return found
 }
 
-// gone returns the members that there were and are not now, by name, and where they gossiped.
-func (r *roster) gone() map[string]netip.AddrPort {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	gone := maps.Clone(r.seen)
-	for _, m := range *r.list.Load() {
-		delete(gone, m.Name)
-	}
-	delete(gone, r.self.Name)
-	return gone
-}
-
 // here returns where the members gossip.
 func (r *roster) here() (all []netip.AddrPort) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range *r.list.Load() {
-		all = append(all, r.seen[m.Name])
+		all = append(all, r.alive[m.ID].at)
 	}
 	return all
 }

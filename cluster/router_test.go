@@ -140,7 +140,7 @@ func newFakes(home *fakeNode, nodes ...*fakeNode) *fakes {
 	var ready Ready
 	ready.Add(recipe.Digest, model.Digest)
 	for _, n := range nodes {
-		f.members = append(f.members, Member{Name: n.name, ID: n.name, GRPC: n.name, Protocol: Protocol, Ready: ready})
+		f.members = append(f.members, Member{Name: n.name, ID: n.name, GRPC: n.name, Protocol: inspection.Protocol, Ready: ready})
 	}
 	f.Router = NewRouter(home, func() []Member { return f.members }, nil, slog.New(slog.DiscardHandler), f.reg)
 	f.dial = func(to Member) (peer, error) {

@@ -213,15 +213,15 @@ func (d *Desk) answered(job inspection.Job, a inspection.Answer) {
 }
 
 // Announce records what the camera itself told the gate for a frame, and returns when it is on disk. simulated says which
-// side of the wall it belongs to, should it come before its frame; tried names other nodes that may have the frame.
-func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool, tried []string) error {
+// side of the wall it belongs to, should it come before its frame.
+func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool) error {
 	if err := key.Validate(); err != nil {
 		return fmt.Errorf("record announcement of %s: %w", key, err)
 	}
 	if !a.Verdict.FallbackVerdict() {
 		return fmt.Errorf("%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED", inspection.ErrInvalid, key, a.Verdict)
 	}
-	return d.note(ctx, "announcement", inspection.Entry{Key: key, Announcement: &a, Simulated: simulated, Tried: tried})
+	return d.note(ctx, "announcement", inspection.Entry{Key: key, Announcement: &a, Simulated: simulated})
 }
 
 // Drop records frames that the camera gave up or never sent, and returns when that is on disk.
@@ -231,7 +231,7 @@ func (d *Desk) Drop(ctx context.Context, drop inspection.Drop) error {
 	if err := drop.Validate(); err != nil {
 		return fmt.Errorf("record drop of %s: %w", key, err)
 	}
-	return d.note(ctx, "drop", inspection.Entry{Key: key, Drop: &drop, Simulated: drop.Simulated, Tried: drop.Tried})
+	return d.note(ctx, "drop", inspection.Entry{Key: key, Drop: &drop, Simulated: drop.Simulated})
 }
 
 // note commits one entry that is no answer.

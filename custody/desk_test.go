@@ -322,7 +322,7 @@ func TestDiskFullAndBack(t *testing.T) {
 		if got, want := time.Since(job.Received), 2*time.Millisecond; got != want {
 			t.Errorf("answered after %v, want %v: a failed commit is no reason to wait", got, want)
 		}
-		if err := b.Announce(t.Context(), job.Frame.Key, inspection.Announcement{Verdict: inspection.Fail}, false, nil); !errors.Is(err, inspection.ErrDiskFull) {
+		if err := b.Announce(t.Context(), job.Frame.Key, inspection.Announcement{Verdict: inspection.Fail}, false); !errors.Is(err, inspection.ErrDiskFull) {
 			t.Errorf("Announce: %v, want ErrDiskFull", err)
 		}
 		mu.Lock()
@@ -503,12 +503,12 @@ func TestAnnounceAndDrop(t *testing.T) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
 		a := inspection.Announcement{Verdict: inspection.Fail, Source: inspection.SourceCamera, At: time.Now()}
-		if err := b.Announce(t.Context(), job.Frame.Key, a, false, nil); err != nil {
+		if err := b.Announce(t.Context(), job.Frame.Key, a, false); err != nil {
 			t.Fatal(err)
 		}
 		check(t, "repeat", b.inspect(t, newJob(1, "a")), answer{inspection.Fail, inspection.SourceCamera, "", true, true})
 		early := newJob(6, "a") // announced before its frame came
-		if err := b.Announce(t.Context(), early.Frame.Key, a, false, nil); err != nil {
+		if err := b.Announce(t.Context(), early.Frame.Key, a, false); err != nil {
 			t.Fatal(err)
 		}
 		check(t, "after its announcement", b.inspect(t, early), answer{inspection.Fail, inspection.SourceCamera, "", true, false})
@@ -516,7 +516,7 @@ func TestAnnounceAndDrop(t *testing.T) {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
 		a.Verdict = inspection.Pass
-		if err := b.Announce(t.Context(), job.Frame.Key, a, false, nil); !errors.Is(err, inspection.ErrInvalid) {
+		if err := b.Announce(t.Context(), job.Frame.Key, a, false); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("Announce PASS: %v, want ErrInvalid", err)
 		}
 		drop := inspection.Drop{Key: job.Frame.Key, First: 2, Last: 5, Reason: "DROP_OLDEST"}

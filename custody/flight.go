@@ -155,7 +155,7 @@ func (d *Desk) judgeAndRecord(f *flight, rec inspection.Result) {
 	info := d.keeper.image(f, effect, j.Reason)
 	received := time.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
-		Key: frame.Key, Frame: frame, Received: received, Image: info, Judgement: &j, Simulated: frame.Simulated, Tried: frame.Tried,
+		Key: frame.Key, Frame: frame, Received: received, Image: info, Judgement: &j, Simulated: frame.Simulated,
 		Part: f.job.Recipe.PartSpec(),
 	}}
 	took, err := d.writer.commit(append(entries, announcements(frame.Key, told, frame.Simulated)...), d.commitBy(f.job))

@@ -87,7 +87,7 @@ func TestDeskOnTheStore(t *testing.T) {
 	if a, err := d.Inspect(t.Context(), job(2, "other", time.Minute)); err != nil || a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict || !a.Recorded {
 		t.Errorf("another image under key 2: %+v, %v; want a recorded conflict", a.Effect, err)
 	}
-	if err := d.Announce(t.Context(), job(4, "", 0).Frame.Key, inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false, nil); err != nil {
+	if err := d.Announce(t.Context(), job(4, "", 0).Frame.Key, inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false); err != nil {
 		t.Error(err)
 	}
 	if err := d.Drop(t.Context(), inspection.Drop{Key: job(1, "", 0).Frame.Key, First: 99, Last: 103, Reason: "DROP_OLDEST", At: time.Now()}); err != nil {
@@ -130,7 +130,7 @@ func TestEvidenceOnTheStore(t *testing.T) {
 	}
 	close(e.gate)
 	early := job(2, "a", time.Minute)
-	if err := d.Announce(t.Context(), early.Frame.Key, inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false, nil); err != nil {
+	if err := d.Announce(t.Context(), early.Frame.Key, inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false); err != nil {
 		t.Fatal(err)
 	}
 	if a, err := d.Inspect(t.Context(), early); err != nil || a.Verdict != inspection.Review || !a.Recorded || a.Repeated {

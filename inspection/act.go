@@ -3,9 +3,6 @@ package inspection
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"fmt"
-	"slices"
 	"time"
 )
 
@@ -25,12 +22,16 @@ func (a Act) Supersedes(b Act) bool {
 	return cmp.Or(cmp.Compare(a.Count, b.Count), a.At.Compare(b.At), cmp.Compare(a.By, b.By), bytes.Compare(a.Body, b.Body)) > 0
 }
 
-// DigestActs tells two nodes whether they know the same acts. The order of acts does not matter, and is changed.
-func DigestActs(acts []Act) []byte {
-	slices.SortFunc(acts, func(a, b Act) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
-	h := sha256.New()
-	for _, a := range acts {
-		fmt.Fprintf(h, "%q %q %d %q %d %q\n", a.Kind, a.Name, a.Count, a.By, a.At.UnixMicro(), a.Body)
+// NewerActs returns those of acts that known lacks, or has only in a superseded state.
+func NewerActs(acts, known []Act) (newer []Act) {
+	last := make(map[[2]string]Act, len(known))
+	for _, a := range known {
+		last[[2]string{a.Kind, a.Name}] = a
 	}
-	return h.Sum(nil)
+	for _, a := range acts {
+		if b, ok := last[[2]string{a.Kind, a.Name}]; !ok || a.Supersedes(b) {
+			newer = append(newer, a)
+		}
+	}
+	return newer
 }

@@ -124,7 +124,6 @@ type Frame struct {
 	Encoder    *int64        // encoder position at capture, if the line has one
 	Budget     time.Duration // time from receipt until the verdict must be out; 0 means the recipe's
 	Simulated  bool          // eval, replay, benchmark: recorded apart
-	Tried      []string      // names of the other nodes that had the frame and did not say that it is recorded
 	Image      Image
 }
 
@@ -152,9 +151,6 @@ func (f Frame) Validate() error {
 	}
 	if f.Recipe == "" {
 		return fmt.Errorf("%w: recipe is empty: name the recipe in the frame, in the stream's Hello or in the job order of the station", ErrInvalid)
-	}
-	if err := validTried(f.Tried); err != nil {
-		return err
 	}
 	if f.Budget < 0 {
 		return fmt.Errorf("%w: budget %v is negative", ErrInvalid, f.Budget)

@@ -46,12 +46,6 @@ func (k FrameKey) ID() ResultID {
 	return ResultID(hex.EncodeToString(id))
 }
 
-// sameSession reports that both ids are of one camera's session. Then the greater one is that of the later frame.
-func (id ResultID) sameSession(other ResultID) bool {
-	const session = 16 // digits before those of the seq
-	return len(id) == 2*session && len(other) == 2*session && id[:session] == other[:session]
-}
-
 // String writes the key for logs: line/station/camera/session/seq.
 func (k FrameKey) String() string {
 	return strings.Join([]string{k.Line, k.Station, k.Camera, k.Session, strconv.FormatUint(k.Seq, 10)}, "/")

@@ -29,8 +29,7 @@ func (r *Recipe) PartSpec() PartSpec {
 // several stations has a Part at each, and one more each time that it is measured again. The zero value is not good.
 type Part struct {
 	ID     ResultID // the result id of the run's first frame
-	Node   string   // that has it; a part whose frames came to several nodes is one at each
-	Number int64    // of the part at that node, from 1
+	Number int64    // rises in the order of recording
 
 	Line, Station string
 	Serial        string // empty where nobody read it
@@ -62,9 +61,6 @@ type Part struct {
 	Revision uint64 // of its last change
 	Event    uint64 // of the last change that others are told of, see Tell; 0: none yet
 }
-
-// RunKey names a run by its run id alone, wherever its frames came in.
-type RunKey struct{ Line, Station, RunID string }
 
 // ViewTally is one view of a part.
 type ViewTally struct {
@@ -100,14 +96,6 @@ func (p *Part) Change(view string, v Verdict, toView string, to Verdict) {
 	if was := p.tally(view); was.Frames[v.orUndetermined()] > 0 {
 		was.Frames[v.orUndetermined()]--
 		p.tally(toView).Frames[to.orUndetermined()]++
-	}
-	p.join()
-}
-
-// Remove leaves out a frame that another node has in its part.
-func (p *Part) Remove(view string, v Verdict) {
-	if was := p.tally(view); was.Frames[v.orUndetermined()] > 0 {
-		was.Frames[v.orUndetermined()]--
 	}
 	p.join()
 }
@@ -177,29 +165,6 @@ func (p *Part) Tell(before Part) bool {
 		p.Serial != before.Serial || before.Replaced && !p.Replaced)
 }
 
-// ClockMargin is how far apart the clocks of two nodes may be. Runs that began closer together are not told apart by time.
-const ClockMargin = 15 * time.Second
-
-// JoinRuns joins the last runs of one serial at one station that several nodes have. Frames of one run may have come to several of
-// them, and a run that another one surely followed does not count. In doubt both do: a good run never hides a bad one.
-func JoinRuns(runs []Part) (joined Part) {
-	runs = slices.Clone(runs)
-	slices.SortStableFunc(runs, func(a, b Part) int { return a.First.Compare(b.First) })
-	for _, r := range runs {
-		if slices.ContainsFunc(runs, r.followedBy) {
-			continue
-		}
-		if len(joined.Views) == 0 {
-			joined = r
-			joined.Views = slices.Clone(r.Views)
-			continue
-		}
-		joined.Run, joined.Replaced = max(joined.Run, r.Run), joined.Replaced || r.Replaced
-		joined.Merge(r)
-	}
-	return joined
-}
-
 // Merge counts the frames of another part, which turned out to be of the same run, in this one.
 func (p *Part) Merge(r Part) {
 	p.Restored = p.Restored || r.Restored
@@ -232,37 +197,11 @@ func (p *Part) Clear() {
 	p.join()
 }
 
-// SameRun reports whether two parts with the same serial at one station are one run: they state the same run id, or the later one states
-// none and began while the earlier one still took frames.
-func (p Part) SameRun(other Part) bool {
-	if other.First.Before(p.First) {
-		p, other = other, p
-	}
-	if other.RunID == "" {
-		return other.First.Before(p.Until)
-	}
-	return p.RunID == other.RunID
-}
-
 func later(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}
 	return b
-}
-
-// followedBy reports that next, which another node has, surely is a later run of the part.
-func (p Part) followedBy(next Part) bool {
-	margin := ClockMargin + p.ClockSet + next.ClockSet
-	switch {
-	case p.RunID != "" && p.RunID == next.RunID:
-		return false
-	case next.RunID == "" && next.First.Before(p.Until.Add(margin)): // it would have joined this one, see Takes
-		return false
-	case p.ID.sameSession(next.ID): // also where a camera sent frames again that it had taken before
-		return p.ID < next.ID
-	}
-	return p.First.Add(margin).Before(next.First)
 }
 
 // PartQuery selects parts. Zero fields do not limit; all that are set must hold.
@@ -287,9 +226,8 @@ type PartChanges struct {
 
 // PartPage is one page of parts, the newest run first.
 type PartPage struct {
-	Parts   []Part
-	Next    string   // cursor of the next page; empty at the end
-	Missing []string // nodes of the cluster whose parts are not in here, because they did not answer
+	Parts []Part
+	Next  string // cursor of the next page; empty at the end
 }
 
 // CleanNames passes all identifying strings of q through CleanName.

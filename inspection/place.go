@@ -9,19 +9,16 @@ import (
 	"time"
 )
 
-// Place is where a result stands among those of all nodes. They are ordered by time of receipt, then by node, then by number, so
-// every node can go on from a page that another one gave.
+// Place is where a result stands in a list: by time of receipt, then by number.
 type Place struct {
 	Received time.Time // to the microsecond
-	Node     string    // that lists it; empty where there is only one
-	Number   int64     // of the result at that node, from 1
+	Number   int64     // of the result, from 1
 }
 
 // position is a Place as a cursor holds it, with the filter for which it was given.
 type position struct {
 	Filter   string `json:"f"`
 	Received int64  `json:"r"`
-	Node     string `json:"o,omitempty"`
 	Number   int64  `json:"n"`
 }
 
@@ -51,7 +48,7 @@ func (q PartQuery) digest() string {
 }
 
 func (p Place) cursor(filter string) string {
-	b, err := json.Marshal(position{Filter: filter, Received: p.Received.UnixMicro(), Node: p.Node, Number: p.Number})
+	b, err := json.Marshal(position{Filter: filter, Received: p.Received.UnixMicro(), Number: p.Number})
 	if err != nil {
 		panic(fmt.Sprintf("inspection: a position of strings and numbers is not JSON: %v", err)) // cannot be
 	}
@@ -70,7 +67,7 @@ func placeOf(cursor, filter string) (Place, error) {
 	if p.Filter != filter {
 		return Place{}, fmt.Errorf("%w: the cursor belongs to another filter: keep the filter while turning pages, or begin without a cursor", ErrInvalid)
 	}
-	return Place{Received: time.UnixMicro(p.Received).UTC(), Node: p.Node, Number: p.Number}, nil
+	return Place{Received: time.UnixMicro(p.Received).UTC(), Number: p.Number}, nil
 }
 
 func digestOf(filter any) string {

@@ -36,7 +36,6 @@ const DefaultLimit = 100
 // Page is one page of results in a stable order, see Place.
 type Page struct {
 	Results []Result
-	Next    string   // cursor of the next page; empty at the end
-	Left    int      // with Query.Open: how many results pass the filter, on all pages
-	Missing []string // nodes of the cluster whose results are not in here, because they did not answer
+	Next    string // cursor of the next page; empty at the end
+	Left    int    // with Query.Open: how many results pass the filter, on all pages
 }

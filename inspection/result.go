@@ -77,7 +77,6 @@ type Drop struct {
 	Recipe    string    // of all these frames; empty where it is not known
 	Detail    string    // one sentence for a person; may be empty
 	Part      *PartSpec // of that recipe; nil where it is not known
-	Tried     []string  // names of other nodes that had one of these frames
 }
 
 // MaxDetail bounds the detail of a Drop in bytes.
@@ -109,9 +108,6 @@ func (d Drop) Validate() error {
 	case len(d.Detail) > MaxDetail:
 		return fmt.Errorf("%w: detail has %d bytes: cut it to %d", ErrInvalid, len(d.Detail), MaxDetail)
 	}
-	if err := validTried(d.Tried); err != nil {
-		return err
-	}
 	if err := ValidName("serial", d.Serial); err != nil {
 		return err
 	}
@@ -134,8 +130,8 @@ type Result struct {
 	Received     time.Time // wall clock of the node that recorded it first
 	Recorded     time.Time // wall clock of the commit
 	Revision     uint64    // grows by one change anywhere in the store; what a watch cursor counts
-	Node         string    // that lists the frame and has its image; empty: the one that is asked
-	Number       int64     // counts the results of that node, from 1
+	Node         string    // that recorded the frame and has its image; the server fills it in
+	Number       int64     // rises in the order of recording
 }
 
 // Primary returns the judgement that the desk recorded first, and the zero Judgement (UNDETERMINED) where there is none.
@@ -164,7 +160,6 @@ type Entry struct {
 	Announcement *Announcement
 	Drop         *Drop
 	Simulated    bool     // which side of the wall the key is on, for what comes before its frame
-	Tried        []string // names of other nodes that may have the frame too: they are asked who lists it
 	Part         PartSpec // of the frame's recipe
 }
 

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"net"
 	"path/filepath"
 	"sync"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/access/certs"
-	"github.com/assay-vision/assay/cluster"
-	"github.com/assay-vision/assay/inspection"
 )
 
 // closed reports whether this machine too has to prove who calls.
@@ -69,39 +66,6 @@ func (n *Node) followAccess(ctx context.Context, work *sync.WaitGroup) {
 	if file := n.cfg.Access.AdminKeyFile; file != "" {
 		work.Go(func() { n.access.FollowKeyFile(ctx, file) })
 	}
-}
-
-// acts are the decisions that nodes share: who has a key or an account, and whose certificate counts.
-type acts struct {
-	*access.Book
-	certs *certs.Keeper // nil: there are none
-}
-
-// Acts implements server.Access and cluster.Acts.
-func (a acts) Acts() []inspection.Act {
-	if a.certs == nil {
-		return a.Book.Acts()
-	}
-	return append(a.Book.Acts(), a.certs.Acts()...)
-}
-
-// Learn implements cluster.Acts.
-func (a acts) Learn(ctx context.Context, learned []inspection.Act) error {
-	return errors.Join(a.Book.Learn(ctx, learned), a.certs.Learn(ctx, learned))
-}
-
-// learnAccess takes over from the other nodes who has a key: first what was missed while this node was away, for it does not answer yet,
-// and then what is decided, until ctx ends. A node that asks nobody for a key learns none.
-func (n *Node) learnAccess(ctx context.Context, work *sync.WaitGroup) {
-	if n.certs == nil {
-		return
-	}
-	learner := cluster.NewLearner(acts{n.access, n.certs}, n.members, n.transport, n.log)
-	learner.Ask(ctx)
-	work.Go(func() {
-		learner.Run(ctx)
-		_ = learner.Close(ctx) // never fails
-	})
 }
 
 func (n *Node) accessWarnings() []string {

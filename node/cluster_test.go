@@ -15,10 +15,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/inspection"
@@ -26,6 +24,7 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/store/pgtest"
 )
 
 // freeAddress is host:port on which nothing listens.
@@ -39,9 +38,20 @@ func freeAddress(t *testing.T) string {
 	return lis.Addr().String()
 }
 
-// inCluster names a node, and the one address at which it looks for the others.
-func inCluster(name, join string) func(*node.Config) {
+// databases has the database of each running test's cluster.
+var databases sync.Map
+
+// inCluster names a node of the test's cluster, and the one address at which it looks for the others.
+func inCluster(t *testing.T, name, join string) func(*node.Config) {
+	t.Helper()
+	db, ok := databases.Load(t)
+	if !ok {
+		db = node.RecordConfig(pgtest.Database(t))
+		databases.Store(t, db)
+		t.Cleanup(func() { databases.Delete(t) })
+	}
 	return func(c *node.Config) {
+		c.Record, _ = db.(node.RecordConfig)
 		c.Node.Name, c.Listen.Cluster, c.Cluster.Join = name, "127.0.0.1:0", []string{join}
 	}
 }
@@ -78,10 +88,10 @@ func waitMembers(t *testing.T, n *nodetest.Node, want ...string) []*assayv1.Memb
 func TestNodesKnowEachOther(t *testing.T) {
 	seed := freeAddress(t)
 	a := nodetest.Start(t, func(c *node.Config) {
-		inCluster("a", seed)(c)
+		inCluster(t, "a", seed)(c)
 		c.Listen.Cluster = seed
 	})
-	b := nodetest.Start(t, inCluster("b", seed))
+	b := nodetest.Start(t, inCluster(t, "b", seed))
 	if got := waitMembers(t, a, "b"); got[0].GetGrpc() != a.GRPCAddr() || got[1].GetGrpc() != b.GRPCAddr() || got[1].GetHttp() != b.HTTPAddr() || got[1].GetVersion() != "test" {
 		t.Errorf("got %v, want a and b with their addresses", got)
 	}
@@ -91,7 +101,7 @@ func TestNodesKnowEachOther(t *testing.T) {
 	}
 
 	// A third one of a name that runs already does not start. Its data directory says that it is another node.
-	taken := nodetest.Prepare(t, inCluster("b", seed))
+	taken := nodetest.Prepare(t, inCluster(t, "b", seed))
 	if n, err := node.New(t.Context(), taken.Config, "test", slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "node.name") {
 		t.Errorf("a second node called b: got %v, want an error that says what to set", err)
 		if n != nil {
@@ -112,17 +122,17 @@ func TestNodesKnowEachOther(t *testing.T) {
 func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 	seed := freeAddress(t)
 	a := nodetest.Start(t, func(c *node.Config) {
-		inCluster("a", seed)(c)
+		inCluster(t, "a", seed)(c)
 		c.Listen.Cluster = seed
 	})
-	b := nodetest.Start(t, inCluster("b", seed))
+	b := nodetest.Start(t, inCluster(t, "b", seed))
 	waitMembers(t, a, "b")
 	waitMembers(t, b, "a")
-	set := func(at *nodetest.Node, lot string, missing ...string) {
+	set := func(at *nodetest.Node, lot string) {
 		t.Helper()
 		resp, err := assayv1.NewJobServiceClient(at.Conn()).SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: lot, By: "mes"})
-		if err != nil || !slices.Equal(resp.GetMissing(), missing) {
-			t.Fatalf("got %v, %v; want %q missing", resp, err, missing)
+		if err != nil {
+			t.Fatalf("got %v, %v", resp, err)
 		}
 	}
 	hold := func(at *nodetest.Node, lot string) {
@@ -138,30 +148,24 @@ func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 	hold(a, "L2")
 	b.Stop()
 	waitMembers(t, a)
-	set(a, "L3", "b")
+	set(a, "L3")
 	b.Start()
 	hold(b, "L3")
 }
 
-// together is a cluster of nodes that judge boards. Each counts the recipe's revisions for itself.
+// together is a cluster of nodes that judge boards.
 func together(t *testing.T, names ...string) []*house {
 	t.Helper()
 	seed := freeAddress(t)
 	var all []*house
 	for i, name := range names {
 		h := prepare(t, func(c *node.Config) {
-			inCluster(name, seed)(c)
+			inCluster(t, name, seed)(c)
 			if i == 0 {
 				c.Listen.Cluster = seed
 			}
 			c.Inference.Threads = 1
 		})
-		for revision := range i {
-			h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards)+strings.Repeat("# draft\n", revision+1))
-			h.Start()
-			h.WaitReady()
-			h.Stop()
-		}
 		h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards))
 		h.Start()
 		h.WaitReady()
@@ -195,14 +199,16 @@ func TestAnotherNodeJudgesAndHomeRecords(t *testing.T) {
 		}
 		return nil
 	})
-	if want := a.recipe(boards).GetRef(); forwarded.Recipe != proto.ToRecipeRef(want) || b.recipe(boards).GetRef().GetRevision() == want.GetRevision() {
+	if want := a.recipe(boards).GetRef(); forwarded.Recipe != proto.ToRecipeRef(want) || b.recipe(boards).GetRef().GetRevision() != want.GetRevision() {
 		t.Errorf("judged by %+v, want a's %v", forwarded.Recipe, want)
 	}
 	if forwarded.Timings.Forward <= 0 || forwarded.Timings.ComputeInfer <= 0 || forwarded.Source != inspection.SourceModel {
 		t.Errorf("got %+v, want b's work and the way to it", forwarded)
 	}
-	if all := b.list(inspection.Query{Simulated: inspection.SimulatedInclude}); len(all) != 0 {
-		t.Errorf("b has %d results, want none: the frames are a's", len(all))
+	for _, r := range b.list(inspection.Query{Simulated: inspection.SimulatedInclude}) {
+		if r.Node != "a" {
+			t.Errorf("result %s was recorded by %q, want a", r.ID, r.Node)
+		}
 	}
 }
 
@@ -212,24 +218,14 @@ func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	frame := a.board(a.good(), inspection.FormatPNG)
 	first := a.raw("cam-1", "01JD0000000000000000000000").deliver(frame, 1, 1)
-	second := b.raw("cam-1", "01JD0000000000000000000000").deliverWith(frame, 1, 2, func(h *assayv1.FrameHeader) { h.Tried = []string{"a"} })
+	second := b.raw("cam-1", "01JD0000000000000000000000").deliver(frame, 1, 2)
 	if first.ID != second.ID || !first.Recorded || !second.Recorded {
 		t.Fatalf("got %+v and %+v, want both recorded under one id", first, second)
 	}
-	nodetest.Until(t, "only b lists the frame", func() error {
-		if n := len(a.list(inspection.Query{})); n != 0 {
-			return fmt.Errorf("a lists %d results", n)
+	for _, n := range nodes {
+		if all := n.list(inspection.Query{}); len(all) != 1 || all[0].ID != first.ID {
+			t.Errorf("%s lists %+v, want the frame once", n.Config.Name(), all)
 		}
-		if r := b.get(second.ID); len(r.Judgements) != 2 || r.Judgements[1].Role != inspection.RoleDuplicate {
-			return fmt.Errorf("b has the judgements %+v", r.Judgements)
-		}
-		return nil
-	})
-	if all := b.list(inspection.Query{}); len(all) != 1 || all[0].Node != "b" {
-		t.Errorf("b lists %+v, want the frame as its own", all)
-	}
-	if r := a.get(first.ID); r.Node != "b" {
-		t.Errorf("a says that %q lists the frame, want b", r.Node)
 	}
 }
 
@@ -237,8 +233,8 @@ func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
 func TestPicturesAreTheSameAtEveryNode(t *testing.T) {
 	seed := freeAddress(t)
 	a := evidenceHouse(t, "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
-		inCluster("a", seed), func(c *node.Config) { c.Listen.Cluster = seed })
-	b := nodetest.Start(t, inCluster("b", seed))
+		inCluster(t, "a", seed), func(c *node.Config) { c.Listen.Cluster = seed })
+	b := nodetest.Start(t, inCluster(t, "b", seed))
 	waitMembers(t, b, "a")
 	at := "/v1/results/" + string(a.judge(a.camera("cam-1", nil), dark(t, true)).Answer.ID)
 	var tag string
@@ -268,6 +264,13 @@ func TestPicturesAreTheSameAtEveryNode(t *testing.T) {
 			t.Errorf("%s with %v: got %d, %d bytes and %v; want %d, %d bytes and %v", ask.path, ask.header, status, len(body), header, ask.want, len(same), own)
 		}
 	}
+	a.Stop()
+	if status, _, body := b.Get(at+"/image", nil); status != 503 || !strings.Contains(string(body), "the image is on node a") {
+		t.Errorf("the image of a node that is away: got %d %s, want 503 and its name", status, body)
+	}
+	if status, _, body := b.Get(at, nil); status != 200 {
+		t.Errorf("the result of a node that is away: got %d %s", status, body)
+	}
 }
 
 func TestANodeWithoutClusterIsAlone(t *testing.T) {
@@ -296,7 +299,7 @@ func TestClusterConfiguration(t *testing.T) {
 		"found by others":     {[]string{"listen.cluster=0.0.0.0:7072"}, []string{"cluster.key_file", "listen.grpc"}},
 		"no port":             {[]string{"cluster.join=10.0.0.5"}, []string{"cluster.join", "host:port"}},
 	} {
-		_, err := node.Load("", nil, tc.set)
+		_, err := node.Load("", nil, append(tc.set, "record.url=postgres://assay@localhost/assay"))
 		if (err == nil) != (tc.want == nil) {
 			t.Errorf("%s: got %v", name, err)
 		}
@@ -306,43 +309,9 @@ func TestClusterConfiguration(t *testing.T) {
 			}
 		}
 	}
-	cfg := nodetest.Prepare(t, inCluster("a", freeAddress(t))).Config
+	cfg := nodetest.Prepare(t, inCluster(t, "a", freeAddress(t))).Config
 	cfg.Cluster.KeyFile = key
 	if _, err := node.New(t.Context(), cfg, "test", slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "cluster.key_file") {
 		t.Errorf("a file without a key: got %v", err)
-	}
-}
-
-// A node that is away may have a bad picture of the part.
-func TestNoPartPassesWhileANodeIsAway(t *testing.T) {
-	seed := freeAddress(t)
-	a := nodetest.Start(t, func(c *node.Config) {
-		inCluster("a", seed)(c)
-		c.Listen.Cluster = seed
-	})
-	b := nodetest.Start(t, inCluster("b", seed))
-	waitMembers(t, a, "b")
-	waitMembers(t, b, "a")
-	parts := assayv1.NewPartServiceClient(a.Conn())
-	req := &assayv1.MayPassRequest{Serial: "SN1", Line: "l", Station: "s"}
-	if resp, err := parts.MayPass(t.Context(), req); err != nil || resp.GetRefusal() != string(inspection.RefusalNotInspected) {
-		t.Errorf("got %v, %v, want that no node saw the part", resp, err)
-	}
-	b.Stop()
-	waitMembers(t, a)
-	for _, req.ThisNode = range []bool{false, true} { // also by its word to a third node, which may not know b
-		if resp, err := parts.MayPass(t.Context(), req); status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), " b") {
-			t.Errorf("got %v, %v, want no answer because of b", resp, err)
-		}
-	}
-	b.Config.Listen.GRPC = "127.0.0.1:0"
-	b.Start()
-	waitMembers(t, a, "b")
-	waitMembers(t, b, "a")
-	for _, n := range []*nodetest.Node{a, b} {
-		resp, err := assayv1.NewPartServiceClient(n.Conn()).MayPass(t.Context(), &assayv1.MayPassRequest{Serial: "SN1", Line: "l", Station: "s"})
-		if err != nil || resp.GetRefusal() != string(inspection.RefusalNotInspected) {
-			t.Errorf("%s: got %v, %v, want an answer again", n.Config.Node.Name, resp, err)
-		}
 	}
 }

@@ -148,7 +148,6 @@ func (h *house) list(q inspection.Query) []inspection.Result {
 	seen := map[inspection.ResultID]bool{}
 	for {
 		req := proto.FromQuery(q)
-		req.ThisNode = true
 		resp, err := h.results().ListResults(h.ctx(), req)
 		if err != nil {
 			h.t.Fatalf("list %+v: %v", q, err)

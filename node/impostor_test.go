@@ -51,7 +51,8 @@ func noError(t *testing.T, err error) {
 func startSeed(t *testing.T, change func(*node.Config)) *nodetest.Node {
 	t.Helper()
 	return nodetest.Start(t, func(c *node.Config) {
-		c.Listen.Cluster = freeAddress(t)
+		inCluster(t, c.Node.Name, "")(c)
+		c.Listen.Cluster, c.Cluster.Join = freeAddress(t), nil
 		change(c)
 	})
 }
@@ -164,7 +165,7 @@ func TestRevokedNode(t *testing.T) {
 func TestCamerasAreGivenVerifiedNodesOnly(t *testing.T) {
 	a := startSeed(t, func(*node.Config) {})
 	new(pretender).join(t, a, insecure.NewCredentials())
-	b := nodetest.Start(t, inCluster("b", a.Config.Listen.Cluster))
+	b := nodetest.Start(t, inCluster(t, "b", a.Config.Listen.Cluster))
 	stream, err := assayv1.NewInspectionServiceClient(a.Conn()).Inspect(t.Context())
 	noError(t, err)
 	hello := &assayv1.Hello{Line: "l", Station: "s", Camera: "c", Session: "1"}

@@ -62,11 +62,10 @@ func TestNodeOnPostgreSQL(t *testing.T) {
 
 func TestRecordConfigIsChecked(t *testing.T) {
 	for want, change := range map[string]func(*node.Config){
-		"verify-full":        func(c *node.Config) { c.Record.URL = "postgres://assay@db1/assay" },
-		"without record.url": func(c *node.Config) { c.Record.PasswordFile = "password" },
-		"single node": func(c *node.Config) {
-			c.Record.URL, c.Cluster.Join = "postgres://assay@localhost/assay", []string{"127.0.0.1:7072"}
-		},
+		"verify-full":                            func(c *node.Config) { c.Record.URL = "postgres://assay@db1/assay" },
+		"without record.url":                     func(c *node.Config) { c.Record.PasswordFile = "password" },
+		"share one PostgreSQL":                   func(c *node.Config) { c.Cluster.Join = []string{"127.0.0.1:7072"} },
+		"remove cluster.join and listen.cluster": func(c *node.Config) { c.Listen.Cluster = "127.0.0.1:7072" },
 	} {
 		c := node.Default()
 		change(&c)

@@ -46,7 +46,6 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Width:       fromSize(f.Image.Width),
 		Height:      fromSize(f.Image.Height),
 		Stride:      fromSize(f.Image.Stride),
-		Tried:       f.Tried,
 	}
 }
 
@@ -70,7 +69,6 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		Age:        ToDuration(h.GetAge()),
 		Budget:     toBudget(h.GetBudget()),
 		Simulated:  h.GetSimulated(),
-		Tried:      h.GetTried(),
 		Image: inspection.Image{
 			Format:      ToImageFormat(h.GetFormat()),
 			PixelFormat: inspection.PixelFormat(h.GetPixelFormat()),
@@ -142,7 +140,7 @@ func ToAnnounced(a *assayv1.Announced) inspection.Announcement {
 // FromDrop returns the message for a run of frames that a camera gave up.
 func FromDrop(d inspection.Drop) *assayv1.Dropped {
 	return &assayv1.Dropped{FirstSeq: d.First, LastSeq: d.Last, Reason: d.Reason, Simulated: d.Simulated, At: FromTime(d.At),
-		Serial: d.Serial, RunId: d.RunID, Recipe: d.Recipe, Detail: d.Detail, Tried: d.Tried}
+		Serial: d.Serial, RunId: d.RunID, Recipe: d.Recipe, Detail: d.Detail}
 }
 
 // ToDrop returns the run of frames that a camera gave up; key is the stream's.
@@ -150,6 +148,6 @@ func ToDrop(key inspection.FrameKey, d *assayv1.Dropped) inspection.Drop {
 	key.Seq = 0
 	return inspection.Drop{
 		Key: key, First: d.GetFirstSeq(), Last: d.GetLastSeq(), Reason: d.GetReason(), Simulated: d.GetSimulated(), At: ToTime(d.GetAt()),
-		Serial: d.GetSerial(), RunID: d.GetRunId(), Recipe: d.GetRecipe(), Detail: d.GetDetail(), Tried: d.GetTried(),
+		Serial: d.GetSerial(), RunID: d.GetRunId(), Recipe: d.GetRecipe(), Detail: d.GetDetail(),
 	}
 }

@@ -16,7 +16,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		Lot: p.Lot, WorkOrder: p.WorkOrder, Product: p.Product, Recipe: p.Recipe, RecipeRevision: fromInt(p.RecipeRevision), OtherRecipe: p.OtherRecipe,
 		Verdict: FromVerdict(p.Verdict), Complete: p.Complete, Closed: p.Closed, Replaced: p.Replaced, Missing: p.Missing(),
 		Views: each(p.Views, fromView), First: FromTime(p.First), Last: FromTime(p.Last), Revision: p.Revision, Until: FromTime(p.Until),
-		Node: p.Node, Number: p.Number, SerialInDoubt: p.SerialInDoubt,
+		Number: p.Number, SerialInDoubt: p.SerialInDoubt,
 	}
 }
 
@@ -27,7 +27,7 @@ func ToPart(m *assayv1.Part) inspection.Part {
 		Lot: m.GetLot(), WorkOrder: m.GetWorkOrder(), Product: m.GetProduct(), Recipe: m.GetRecipe(), RecipeRevision: int(m.GetRecipeRevision()),
 		OtherRecipe: m.GetOtherRecipe(), Verdict: ToVerdict(m.GetVerdict()), Complete: m.GetComplete(), Closed: m.GetClosed(), Replaced: m.GetReplaced(),
 		Asked: m.GetMissing(), Views: each(m.GetViews(), toView), First: ToTime(m.GetFirst()), Last: ToTime(m.GetLast()), Until: ToTime(m.GetUntil()),
-		Revision: m.GetRevision(), Node: m.GetNode(), Number: m.GetNumber(), SerialInDoubt: m.GetSerialInDoubt(),
+		Revision: m.GetRevision(), Number: m.GetNumber(), SerialInDoubt: m.GetSerialInDoubt(),
 	}
 }
 
@@ -45,14 +45,6 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 	return &assayv1.PartView{
 		View: v.View, Verdict: FromVerdict(v.Verdict()), Frames: fromInt(frames),
 		ResultIds: each(v.Results, func(id inspection.ResultID) string { return string(id) }),
-	}
-}
-
-// FromPartQuery returns the filter of a query, without its page.
-func FromPartQuery(q inspection.PartQuery) *assayv1.PartFilter {
-	return &assayv1.PartFilter{
-		Serial: q.Serial, Line: q.Line, Station: q.Station, Lot: q.Lot, WorkOrder: q.WorkOrder, Product: q.Product, Recipe: q.Recipe, RunId: q.RunID,
-		Verdicts: each(q.Verdicts, FromVerdict), From: FromTime(q.From), To: FromTime(q.To),
 	}
 }
 

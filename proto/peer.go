@@ -57,13 +57,3 @@ func ToForecast(m *assayv1.Forecast) inspection.Forecast {
 	}
 	return f
 }
-
-// FromClaim returns the message for a claim.
-func FromClaim(c inspection.Claim) *assayv1.Claim {
-	return &assayv1.Claim{Key: FromKey(c.Key), Node: c.Node, Whole: c.Whole, Tried: fromSize(c.Tried)}
-}
-
-// ToClaim returns the claim in a message.
-func ToClaim(m *assayv1.Claim) inspection.Claim {
-	return inspection.Claim{Key: ToKey(m.GetKey()), Node: m.GetNode(), Whole: m.GetWhole(), Tried: int(m.GetTried())}
-}

@@ -120,16 +120,3 @@ func ToWords(operator string, words []*assayv1.Word) []inspection.Disposition {
 		}
 	})
 }
-
-// FromWords returns the words of one person, and who it is.
-func FromWords(words []inspection.Disposition) (operator string, said []*assayv1.Word) {
-	if len(words) > 0 {
-		operator = words[0].Operator
-	}
-	return operator, each(words, func(d inspection.Disposition) *assayv1.Word {
-		return &assayv1.Word{
-			Id: d.ID, Kind: string(d.Kind), Judgement: fromInt(d.Judgement), DefectId: fromInt(d.DefectID), Of: d.Of, Class: d.Class, Code: d.Code,
-			Box: fromPlace(d.Box), Blind: d.Blind, Comment: d.Comment, Revision: d.Revision,
-		}
-	})
-}

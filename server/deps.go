@@ -23,27 +23,20 @@ type Desk interface {
 	// is no answer and nothing was recorded. The image bytes are lent for the call; whoever needs them longer takes a
 	// reference.
 	Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error)
-	// Announce records what the camera itself told the gate; nil means that it is on disk. tried names other nodes that may
-	// have the frame.
-	Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool, tried []string) error
+	// Announce records what the camera itself told the gate; nil means that it is on disk.
+	Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool) error
 	// Drop records frames that the camera gave up; nil means that it is on disk.
 	Drop(ctx context.Context, d inspection.Drop) error
 }
 
 // Peer serves other nodes. It judges their frames by the engine alone, because the node that sent one records it, and none is sent
-// on twice. And it settles with them who lists a frame that several recorded.
+// on twice.
 type Peer interface {
 	inspection.Inspector
 	// Prepared returns the recipe and the model that are ready here under two digests, or ErrNotReady.
 	Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error)
 	// Forecast says when a frame would be judged if it came now.
 	Forecast(job inspection.Job) inspection.Forecast
-	// Claimed decides which node lists a frame that another one claims, and returns that one's claim.
-	Claimed(ctx context.Context, theirs inspection.Claim) (inspection.Claim, error)
-	// Take adds what another node recorded of a frame to the result here. ErrNotFound where there is none.
-	Take(ctx context.Context, theirs inspection.Result) error
-	// SetRunSerial states the serial of a run whose frames may have come here, or may still come.
-	SetRunSerial(ctx context.Context, run inspection.RunKey, serial string) error
 }
 
 // Catalog knows the node's recipes and models. What it returns is read-only.
@@ -220,13 +213,10 @@ type JobOrders interface {
 	OrderAt(line, station string, c inspection.Capture) (order inspection.JobOrder, doubt string)
 	// Changed returns a channel that is closed at the next change of any. Take it before Order.
 	Changed() <-chan struct{}
-	// SetOrder gives a station another job order, which holds when it returns. It returns the order with its count and time, and the nodes of
-	// the cluster that have not heard of it.
-	SetOrder(ctx context.Context, o inspection.JobOrder) (set inspection.JobOrder, missing []string, err error)
+	// SetOrder records a job order and puts it into force.
+	SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error)
 	// OrdersOf returns the job orders of a station, the latest first, at most limit.
 	OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error)
-	// ShareOrders takes the job orders that another node has, and returns those that hold now.
-	ShareOrders(ctx context.Context, theirs []inspection.JobOrder) ([]inspection.JobOrder, error)
 }
 
 // Deliveries knows who is told of parts.
@@ -355,8 +345,6 @@ type Access interface {
 	// whether it was still to be used.
 	Invite() (key string, expires time.Time)
 	Redeem(name string) bool
-	// Acts returns what was decided, for the other nodes.
-	Acts() []inspection.Act
 }
 
 // Certificates are what this node proves by who it is. certs.Keeper has them.
@@ -383,9 +371,6 @@ type Deps struct {
 	Releases     Releases // nil: no part is ever held
 	JobOrders    JobOrders
 	Images       Images
-	OwnResults   Results // what this node recorded itself, where Results are those of a cluster; nil: Results
-	OwnImages    Images  // likewise
-	OwnParts     Parts   // likewise
 	Status       Status
 	Cluster      Cluster // a node alone is one of its own
 	Access       Access
@@ -413,17 +398,6 @@ func (d *Deps) complete() error {
 			return fmt.Errorf("%w: server.Deps.%s is nil: fill it in", inspection.ErrInvalid, dep.name)
 		}
 	}
-	if d.OwnParts == nil {
-		d.OwnParts = d.Parts
-	}
-	if d.OwnResults == nil {
-		d.OwnResults = d.Results
-	}
-	if d.OwnImages == nil {
-		d.OwnImages = d.Images
-	}
-	own := linesOfResults{d.OwnResults}
-	d.OwnResults, d.OwnImages, d.OwnParts = own, linesOfImages{d.OwnImages, own}, linesOfParts{d.OwnParts}
 	all := linesOfResults{d.Results}
 	d.Results, d.Images, d.Parts = all, linesOfImages{d.Images, all}, linesOfParts{d.Parts}
 	if d.Log == nil {

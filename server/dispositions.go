@@ -31,7 +31,7 @@ func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assay
 	if err != nil {
 		return nil, err
 	}
-	res, err := s.results(r.GetThisNode()).Dispose(ctx, id, words...)
+	res, err := s.deps.Results.Dispose(ctx, id, words...)
 	if err != nil {
 		return nil, fmt.Errorf("words on result %s: %w", id, err)
 	}

@@ -74,7 +74,7 @@ func (d *desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answ
 	return answer(job, inspection.Pass, inspection.ReasonNone), nil
 }
 
-func (d *desk) Announce(_ context.Context, key inspection.FrameKey, a inspection.Announcement, _ bool, _ []string) error {
+func (d *desk) Announce(_ context.Context, key inspection.FrameKey, a inspection.Announcement, _ bool) error {
 	if d.fail != nil {
 		if err := d.fail(); err != nil {
 			return err

@@ -75,13 +75,13 @@ func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from stri
 			return nil, fmt.Errorf("job order of %s/%s: recipe %q: %w", o.Line, o.Station, o.Recipe, err)
 		}
 	}
-	o, missing, err := s.deps.JobOrders.SetOrder(ctx, o)
+	o, err = s.deps.JobOrders.SetOrder(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
 	}
 	s.log.InfoContext(ctx, "a station has a new job order", "line", o.Line, "station", o.Station, "lot", o.Lot, "work_order", o.WorkOrder, "product", o.Product,
-		"recipe", o.Recipe, "by", o.By, "peer", o.Peer, "missing", missing)
-	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o), Missing: missing}, nil
+		"recipe", o.Recipe, "by", o.By, "peer", o.Peer)
+	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
 }
 
 // routeJobs adds the REST twins of JobService. Line and station are parameters, because a name may hold any character.

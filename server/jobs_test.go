@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -37,14 +36,14 @@ func (o *orders) Changed() <-chan struct{} {
 	return o.changed
 }
 
-func (o *orders) SetOrder(_ context.Context, order inspection.JobOrder) (inspection.JobOrder, []string, error) {
+func (o *orders) SetOrder(_ context.Context, order inspection.JobOrder) (inspection.JobOrder, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	order.Count = len(o.all) + 1
 	o.all = append(o.all, order)
 	close(o.changed)
 	o.changed = make(chan struct{})
-	return order, []string{"away"}, nil
+	return order, nil
 }
 
 func (o *orders) OrdersOf(_ context.Context, _, _ string, limit int) ([]inspection.JobOrder, error) {
@@ -53,13 +52,6 @@ func (o *orders) OrdersOf(_ context.Context, _, _ string, limit int) ([]inspecti
 	all := slices.Clone(o.all)
 	slices.Reverse(all)
 	return all[:min(limit, len(all))], nil
-}
-
-func (o *orders) ShareOrders(_ context.Context, theirs []inspection.JobOrder) ([]inspection.JobOrder, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.all = append(o.all, theirs...)
-	return o.all, nil
 }
 
 func TestJobOrdersOverHTTP(t *testing.T) {
@@ -75,7 +67,7 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 		want             int
 		says             string
 	}{
-		{"an order", path, good, nil, 200, `"missing":["away"]`},
+		{"an order", path, good, nil, 200, `"lot":"L8"`},
 		{"no station", "/v1/job?line=l1", good, nil, 400, "name both"},
 		{"the station in the body", path, `{"station":"s2","by":"mes"}`, nil, 400, "parameters of the address"},
 		{"nobody asks", path, `{"lot":"L8"}`, nil, 400, "by is empty"},
@@ -102,11 +94,6 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 	if _, err := client.GetJob(testContext(t), &assayv1.GetJobRequest{Line: "l1"}); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("no station: got %v, want INVALID_ARGUMENT", err)
 	}
-	theirs := proto.FromJobOrders([]inspection.JobOrder{{Line: "l1", Station: "s1", Lot: "L10", Count: 3}})
-	shared, err := assayv1.NewPeerServiceClient(d.asNode).ShareJobOrders(testContext(t), &assayv1.ShareJobOrdersRequest{Orders: theirs})
-	if err != nil || len(shared.GetOrders()) != 3 {
-		t.Errorf("got %v, %v; want all that are known", shared, err)
-	}
 }
 
 // TestFramesFollowTheJobOrder: it fills in what camera and frame leave empty, from the next frame on, and a camera that names no recipe is
@@ -116,7 +103,7 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	set := func(o inspection.JobOrder) {
 		t.Helper()
 		o.Line, o.Station = "l1", "s1"
-		if _, _, err := d.orders.SetOrder(t.Context(), o); err != nil {
+		if _, err := d.orders.SetOrder(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 	}

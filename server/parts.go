@@ -43,20 +43,15 @@ func (g *partService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest
 func (g *partService) WatchParts(r *assayv1.WatchPartsRequest, stream grpc.ServerStreamingServer[assayv1.WatchPartsResponse]) error {
 	ctx, cancel := g.srv.untilDrained(stream.Context())
 	defer cancel()
-	wait := maxWait
-	if r.GetThisNode() {
-		wait = 0 // who asks all nodes must know that this one answered
-	}
-	for after, first := r.GetAfter(), true; ; first = false {
-		resp, err := g.srv.partsAfter(ctx, r, after, wait)
-		wait = maxWait
+	for after := r.GetAfter(); ; {
+		resp, err := g.srv.partsAfter(ctx, r, after, maxWait)
 		switch {
 		case errors.Is(context.Cause(ctx), errDraining):
 			return errDraining
 		case err != nil:
 			return g.srv.fail(stream.Context(), "WatchParts", err)
 		}
-		if len(resp.GetParts()) > 0 || after == "" || first && r.GetThisNode() { // who begins now learns from where
+		if len(resp.GetParts()) > 0 || after == "" { // who begins now learns from where
 			if err := stream.Send(resp); err != nil {
 				return err
 			}
@@ -73,20 +68,12 @@ func (g *partService) MayPass(ctx context.Context, r *assayv1.MayPassRequest) (*
 	return resp, nil
 }
 
-// parts are those of the cluster, or of this node alone.
-func (s *Server) parts(own bool) Parts {
-	if own {
-		return s.deps.OwnParts
-	}
-	return s.deps.Parts
-}
-
 func (s *Server) part(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	p, err := s.parts(r.GetThisNode()).Part(ctx, id)
+	p, err := s.deps.Parts.Part(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("part of result %s: %w", id, err)
 	}
@@ -98,11 +85,11 @@ func (s *Server) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*a
 	if err != nil {
 		return nil, err
 	}
-	page, err := s.parts(r.GetThisNode()).ListParts(ctx, q)
+	page, err := s.deps.Parts.ListParts(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("list parts: %w", err)
 	}
-	resp := &assayv1.ListPartsResponse{NextCursor: page.Next, Missing: page.Missing}
+	resp := &assayv1.ListPartsResponse{NextCursor: page.Next}
 	for _, p := range page.Parts {
 		resp.Parts = append(resp.Parts, proto.FromPart(p))
 	}
@@ -116,11 +103,11 @@ func (s *Server) partsAfter(ctx context.Context, r *assayv1.WatchPartsRequest, a
 		return nil, err
 	}
 	q.Cursor = ""
-	page, err := s.parts(r.GetThisNode()).PartsAfter(ctx, inspection.PartChanges{After: after, Wait: wait}, q)
+	page, err := s.deps.Parts.PartsAfter(ctx, inspection.PartChanges{After: after, Wait: wait}, q)
 	if err != nil {
 		return nil, fmt.Errorf("changes of parts: %w", err)
 	}
-	resp := &assayv1.WatchPartsResponse{Cursor: page.Next, Missing: page.Missing}
+	resp := &assayv1.WatchPartsResponse{Cursor: page.Next}
 	for _, p := range page.Parts {
 		resp.Parts = append(resp.Parts, proto.FromPart(p))
 	}
@@ -159,7 +146,7 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 		}
 	}
 	terms := inspection.PassageTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
-	latest, err := s.parts(r.GetThisNode()).LatestRun(ctx, q.Line, q.Station, q.Serial)
+	latest, err := s.deps.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):
 		return fromPassage(inspection.MayPass(nil, terms)), nil
@@ -167,7 +154,7 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 		return nil, fmt.Errorf("may part %q pass: %w", q.Serial, err)
 	}
 	resp := fromPassage(inspection.MayPass(&latest, terms))
-	resp.Part, resp.ClockSet = proto.FromPart(latest), proto.FromDuration(latest.ClockSet)
+	resp.Part = proto.FromPart(latest)
 	return resp, nil
 }
 

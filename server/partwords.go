@@ -36,7 +36,7 @@ func (s *Server) setSerial(ctx context.Context, r *assayv1.SetSerialRequest, fro
 	if err := inspection.ValidName("serial", serial); err != nil {
 		return nil, err
 	}
-	p, err := s.parts(r.GetThisNode()).SetSerial(ctx, id, serial)
+	p, err := s.deps.Parts.SetSerial(ctx, id, serial)
 	if err != nil {
 		return nil, err // it says which part
 	}
@@ -53,7 +53,7 @@ func (s *Server) disposePart(ctx context.Context, r *assayv1.DisposePartRequest)
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.parts(r.GetThisNode()).DisposePart(ctx, id, words...)
+	p, err := s.deps.Parts.DisposePart(ctx, id, words...)
 	if err != nil {
 		return nil, err // as above
 	}

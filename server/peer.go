@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -83,50 +82,4 @@ func (p *peerService) next(job inspection.Job) inspection.Forecast {
 		job.Deadline = time.Now().Add(job.Deadline.Sub(job.Received))
 	}
 	return p.srv.deps.Peer.Forecast(job)
-}
-
-// ListActs implements the service.
-func (p *peerService) ListActs(_ context.Context, r *assayv1.ListActsRequest) (*assayv1.ListActsResponse, error) {
-	acts := p.srv.deps.Access.Acts()
-	if bytes.Equal(r.GetDigest(), inspection.DigestActs(acts)) {
-		return &assayv1.ListActsResponse{}, nil
-	}
-	return &assayv1.ListActsResponse{Acts: proto.FromActs(acts)}, nil
-}
-
-// ClaimFrame implements the service.
-func (p *peerService) ClaimFrame(ctx context.Context, r *assayv1.ClaimFrameRequest) (*assayv1.ClaimFrameResponse, error) {
-	keeper, err := p.srv.deps.Peer.Claimed(ctx, proto.ToClaim(r.GetClaim()))
-	if err != nil {
-		return nil, p.srv.fail(ctx, "ClaimFrame", err)
-	}
-	return &assayv1.ClaimFrameResponse{Keeper: proto.FromClaim(keeper)}, nil
-}
-
-// SetRunSerial implements the service.
-func (p *peerService) SetRunSerial(ctx context.Context, r *assayv1.SetRunSerialRequest) (*assayv1.SetRunSerialResponse, error) {
-	run := inspection.RunKey{Line: r.GetLine(), Station: r.GetStation(), RunID: r.GetRunId()}
-	if err := p.srv.deps.Peer.SetRunSerial(ctx, run, r.GetSerial()); err != nil {
-		return nil, p.srv.fail(ctx, "SetRunSerial", err)
-	}
-	return &assayv1.SetRunSerialResponse{}, nil
-}
-
-// ShareJobOrders implements the service.
-func (p *peerService) ShareJobOrders(ctx context.Context, r *assayv1.ShareJobOrdersRequest) (*assayv1.ShareJobOrdersResponse, error) {
-	orders, err := p.srv.deps.JobOrders.ShareOrders(ctx, proto.ToJobOrders(r.GetOrders()))
-	if err != nil {
-		return nil, p.srv.fail(ctx, "ShareJobOrders", err)
-	}
-	return &assayv1.ShareJobOrdersResponse{Orders: proto.FromJobOrders(orders)}, nil
-}
-
-// HandOver implements the service.
-func (p *peerService) HandOver(ctx context.Context, r *assayv1.HandOverRequest) (*assayv1.HandOverResponse, error) {
-	result := proto.ToResult(r.GetResult())
-	result.Frame.Tried = r.GetTried()
-	if err := p.srv.deps.Peer.Take(ctx, result); err != nil {
-		return nil, p.srv.fail(ctx, "HandOver", err)
-	}
-	return &assayv1.HandOverResponse{}, nil
 }

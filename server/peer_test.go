@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +19,6 @@ import (
 // engine judges for other nodes. It has one recipe with one model ready.
 type engine struct {
 	inspect func(job inspection.Job) (inspection.Judgement, error)
-	taken   []inspection.Result
-	serials map[inspection.RunKey]string
 }
 
 func (e *engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error) {
@@ -33,29 +30,6 @@ func (e *engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 
 func (e *engine) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
 	return e.inspect(job)
-}
-
-// Claimed gives way to everybody but the node "late".
-func (e *engine) Claimed(_ context.Context, theirs inspection.Claim) (inspection.Claim, error) {
-	if theirs.Node == "late" {
-		return inspection.Claim{Key: theirs.Key, Node: "node-1", Whole: true, Tried: 7}, nil
-	}
-	return theirs, nil
-}
-
-// Take notes what was handed over. There is nothing of seq 404.
-func (e *engine) Take(_ context.Context, theirs inspection.Result) error {
-	if theirs.Frame.Key.Seq == 404 {
-		return inspection.ErrNotFound
-	}
-	e.taken = append(e.taken, theirs)
-	return nil
-}
-
-// SetRunSerial notes the serial of a run.
-func (e *engine) SetRunSerial(_ context.Context, run inspection.RunKey, serial string) error {
-	e.serials = map[inspection.RunKey]string{run: serial}
-	return nil
 }
 
 // Forecast says how long the next frame like this one has.
@@ -132,36 +106,6 @@ func TestANodeJudgesForAnother(t *testing.T) {
 	}
 	if _, err := d.judge(t, &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}}, "jpeg"); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a frame without a job: got %v, want INVALID_ARGUMENT", err)
-	}
-}
-
-// What two nodes have to say of a frame that both recorded goes over the wire whole.
-func TestNodesSettleWhoListsAFrame(t *testing.T) {
-	d := open(t, nil)
-	peer, ctx := assayv1.NewPeerServiceClient(d.asNode), testContext(t)
-	key := inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "x", Seq: 3}
-	for node, want := range map[string]inspection.Claim{
-		"early": {Key: key, Node: "early", Whole: true, Tried: 2},
-		"late":  {Key: key, Node: "node-1", Whole: true, Tried: 7},
-	} {
-		resp, err := peer.ClaimFrame(ctx, &assayv1.ClaimFrameRequest{Claim: proto.FromClaim(inspection.Claim{Key: key, Node: node, Whole: true, Tried: 2})})
-		if got := proto.ToClaim(resp.GetKeeper()); err != nil || got != want {
-			t.Errorf("claim of %s: got %+v, %v; want %+v", node, got, err, want)
-		}
-	}
-	r := inspection.Result{ID: key.ID(), Frame: inspection.Frame{Key: key}, Announced: []inspection.Announcement{{Verdict: inspection.Fail}}}
-	if _, err := peer.SetRunSerial(ctx, &assayv1.SetRunSerialRequest{Line: "l", Station: "s", RunId: "7", Serial: "A"}); err != nil || d.peer.serials[inspection.RunKey{Line: "l", Station: "s", RunID: "7"}] != "A" {
-		t.Errorf("the serial of a run: got %v, %v", d.peer.serials, err)
-	}
-	if _, err := peer.HandOver(ctx, &assayv1.HandOverRequest{Result: proto.FromResult(r), Tried: []string{"third"}}); err != nil {
-		t.Fatal(err)
-	}
-	if got := d.peer.taken; len(got) != 1 || got[0].ID != r.ID || len(got[0].Announced) != 1 || !slices.Equal(got[0].Frame.Tried, []string{"third"}) {
-		t.Errorf("got %+v, want the result with what was announced and the node that has still to hear", got)
-	}
-	r.Frame.Key.Seq = 404
-	if _, err := peer.HandOver(ctx, &assayv1.HandOverRequest{Result: proto.FromResult(r)}); status.Code(err) != codes.NotFound {
-		t.Errorf("a frame that is not known: got %v, want NOT_FOUND", err)
 	}
 }
 

@@ -144,7 +144,6 @@ type scene struct {
 	recorded map[inspection.FrameKey]string // serial
 	serials  map[string]inspection.FrameKey
 	attempts map[string][]int
-	tried    []string // of the killer
 }
 
 func newScene() *scene {
@@ -160,9 +159,6 @@ func (s *scene) judge(_ context.Context, job inspection.Job) (inspection.Answer,
 		return inspection.Answer{}, fmt.Errorf("serial %s came under %v and %v", serial, known, key)
 	}
 	s.serials[serial] = key
-	if serial == "killer" {
-		s.tried = job.Frame.Tried
-	}
 	switch {
 	case serial == "invalid":
 		return inspection.Answer{}, fmt.Errorf("%w: this frame breaks a rule", inspection.ErrInvalid)
@@ -183,9 +179,6 @@ func (s *scene) check(t *testing.T, desks ...*desk) {
 	}
 	if got := s.attempts["unrecorded"]; len(got) < 2 {
 		t.Errorf("the frame that was not recorded was delivered %d times, want again", len(got))
-	}
-	if !slices.Equal(s.tried, []string{"node-1"}) {
-		t.Errorf("the frame that the first node died with names %q, want that node", s.tried)
 	}
 	if got := s.attempts["killer"]; len(got) != 1 || got[0] != 2 {
 		t.Errorf("the frame that the first node died with came with attempts %v, want 2", got)

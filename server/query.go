@@ -66,7 +66,6 @@ func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error 
 		"page_size": numberField(&req.PageSize),
 		"ascending": boolField(&req.Ascending),
 		"open":      boolField(&f.Open),
-		"this_node": boolField(&req.ThisNode),
 	}
 	for name, field := range map[string]*string{
 		"serial": &f.Serial, "run_id": &f.RunId, "lot": &f.Lot, "work_order": &f.WorkOrder, "line": &f.Line, "station": &f.Station,

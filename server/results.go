@@ -62,34 +62,22 @@ func (s *Server) getResult(ctx context.Context, r *assayv1.GetResultRequest) (*a
 		}
 		id = key.ID()
 	}
-	res, err := s.results(r.GetThisNode()).Get(ctx, id)
+	res, err := s.deps.Results.Get(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("result %s: %w", id, err)
 	}
 	resp := &assayv1.GetResultResponse{Result: s.result(res)}
 	if r.GetWithImage() {
-		images := s.deps.Images
-		if r.GetThisNode() {
-			images = s.deps.OwnImages
-		}
-		if resp.Image, err = imageOf(ctx, images, id); err != nil {
+		if resp.Image, err = imageOf(ctx, s.deps.Images, id); err != nil {
 			return nil, fmt.Errorf("image of result %s: %w", id, err)
 		}
 	}
 	return resp, nil
 }
 
-// results are those of the cluster, or of this node alone.
-func (s *Server) results(own bool) Results {
-	if own {
-		return s.deps.OwnResults
-	}
-	return s.deps.Results
-}
-
-// result is the message for a result that this node or another one lists.
+// result is the message for a result.
 func (s *Server) result(r inspection.Result) *assayv1.Result {
-	r.Node = cmp.Or(r.Node, s.cfg.Node)
+	r.Node = cmp.Or(r.Image.Node, s.cfg.Node)
 	return proto.FromResult(r)
 }
 
@@ -119,11 +107,11 @@ func (s *Server) listResults(ctx context.Context, r *assayv1.ListResultsRequest)
 	if err != nil {
 		return nil, err
 	}
-	page, err := s.results(r.GetThisNode()).List(ctx, q)
+	page, err := s.deps.Results.List(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("list results: %w", err)
 	}
-	resp := &assayv1.ListResultsResponse{NextCursor: page.Next, Left: int32(page.Left), Missing: page.Missing}
+	resp := &assayv1.ListResultsResponse{NextCursor: page.Next, Left: int32(page.Left)}
 	for _, res := range page.Results {
 		resp.Results = append(resp.Results, s.result(res))
 	}
@@ -145,7 +133,7 @@ func (g *resultService) WatchResults(r *assayv1.WatchResultsRequest, stream grpc
 	q.Cursor = ""
 	ctx, cancel := s.untilDrained(stream.Context())
 	defer cancel()
-	err = s.results(r.GetThisNode()).Watch(ctx, r.GetCursor(), q, func(res inspection.Result, cursor string) error {
+	err = s.deps.Results.Watch(ctx, r.GetCursor(), q, func(res inspection.Result, cursor string) error {
 		return stream.Send(&assayv1.WatchResultsResponse{Result: s.result(res), Cursor: cursor})
 	})
 	switch {

@@ -66,8 +66,7 @@ var rules = rulebook{
 		"/assay.v1.ModelService/RollbackModel", "/assay.v1.ModelService/RemoveModel",
 		"POST /v1/models/{name}/activate", "POST /v1/models/{name}/rollback", "DELETE /v1/models/{name}/versions/{version}",
 	},
-	{access.Peer, ofNode}:  {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/ClaimFrame", "/assay.v1.PeerService/HandOver", "/assay.v1.PeerService/SetRunSerial", "/assay.v1.PeerService/ShareJobOrders"},
-	{access.Share, ofNode}: {"/assay.v1.PeerService/ListActs"},
+	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge"},
 	{access.Maintain, ofNode}: {
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 		"GET /debug/pprof/", "GET /debug/pprof/profile", "GET /debug/pprof/trace",

@@ -252,7 +252,7 @@ func (st *stream) announced(m *assayv1.Announced) error {
 		return status.Errorf(codes.InvalidArgument, "announced.verdict of frame %d is %v: a camera's own verdict is FAIL, REVIEW or UNDETERMINED", key.Seq, a.Verdict)
 	}
 	return st.note("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
-		return st.srv.deps.Desk.Announce(st.ctx, key, a, m.GetSimulated(), m.GetTried())
+		return st.srv.deps.Desk.Announce(st.ctx, key, a, m.GetSimulated())
 	})
 }
 

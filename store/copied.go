@@ -20,6 +20,9 @@ const (
 	startPrefix  = "START-"   // and the number of the last start; a backup that is copied over the directory leaves it there
 )
 
+// formerMember is the file id that a migration gives to the database of a former cluster node.
+const formerMember = "cluster"
+
 // markVacuumCopy notices a database that VACUUM INTO wrote: unlike a node's, it is not in WAL mode. Opening it erases that
 // sign, so it is kept in a file first.
 func markVacuumCopy(dir string) error {
@@ -71,6 +74,8 @@ func readFileState(dir string) (fileState, error) {
 // evidence says why the database is taken for a copy; empty: it is not.
 func (f fileState) evidence(recorded fileState) string {
 	switch {
+	case recorded.id == formerMember:
+		return "the node was in a cluster, and lacks what the other nodes recorded"
 	case f.restored:
 		return "the database is a backup"
 	case f.starts > recorded.starts:

@@ -44,7 +44,7 @@ func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, words .
 			return err
 		}
 		from, args := p.frames()
-		rs, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from+" AND r.keeper = ''", args...)
+		rs, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from, args...)
 		if err == nil {
 			err = complete(t.ctx, t, rs, withoutPictures)
 		}
@@ -130,7 +130,7 @@ func (t *tx) say(r *row, revision uint64, words []inspection.Disposition, now ti
 	if err := t.refold(r); err != nil {
 		return err
 	}
-	if r.part == 0 || r.Node != "" || r.Effective.Verdict != was {
+	if r.part == 0 || r.Effective.Verdict != was {
 		return nil
 	}
 	// A confirmed FAIL is a new state of the part too: a decision made before it must be stale.
@@ -160,27 +160,6 @@ func (t *tx) dispose(r *row, d inspection.Disposition) error {
 		return fmt.Errorf("write disposition: %w", err)
 	}
 	r.Dispositions = append(r.Dispositions, d)
-	return nil
-}
-
-// withdrawConcurrent follows a hand-over, which appended another node's dispositions after the first own ones of r.
-// No order is known between decisions at two nodes, so one that would soften what its author never saw is withdrawn.
-func (t *tx) withdrawConcurrent(r *row, own int, theirs []inspection.Disposition) error {
-	unseen := slices.DeleteFunc(inspection.Standing(r.Dispositions[:own]), func(d inspection.Disposition) bool {
-		return slices.ContainsFunc(theirs, func(o inspection.Disposition) bool { return o.ID == d.ID })
-	})
-	for _, d := range inspection.Standing(r.Dispositions[own:]) {
-		i := slices.IndexFunc(unseen, d.Softens)
-		if i < 0 {
-			continue
-		}
-		if err := t.dispose(r, inspection.Disposition{
-			ID: fmt.Sprintf("concurrent-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: "assay", At: d.At,
-			Comment: fmt.Sprintf("decided at another node without knowledge of %s by %s", unseen[i].Kind, unseen[i].Operator),
-		}); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

@@ -147,7 +147,7 @@ func recount(ctx context.Context, s *Store) (wrong string, err error) {
 	err = s.snapshot(ctx, s.asks, func(q querier) error {
 		//nolint:sqlclosecheck // each closes it
 		rows, err := q.QueryContext(ctx, `
-			WITH counted AS (SELECT iif(keeper <> '', 2, simulated) AS simulated, effective_verdict AS verdict, image_state, count(*) AS results, sum(image_size) AS bytes FROM results GROUP BY 1, 2, 3),
+			WITH counted AS (SELECT simulated, effective_verdict AS verdict, image_state, count(*) AS results, sum(image_size) AS bytes FROM results GROUP BY 1, 2, 3),
 			kept AS (SELECT simulated, verdict, image_state, results, bytes FROM tallies WHERE results <> 0 OR bytes <> 0)
 			SELECT 'counted and not in tallies', * FROM (SELECT * FROM counted EXCEPT SELECT * FROM kept)
 			UNION ALL SELECT 'in tallies and not counted', * FROM (SELECT * FROM kept EXCEPT SELECT * FROM counted)`)

@@ -111,29 +111,6 @@ func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (
 	return r, nil
 }
 
-// RevisionOf returns the latest revision under which this store has a recipe with a digest, or ErrNotFound: each store counts for itself.
-func (s *Store) RevisionOf(ctx context.Context, name, digest string) (revision int, err error) {
-	err = s.snapshot(ctx, s.asks, func(q querier) error {
-		revision, err = revisionOf(ctx, q, name, digest)
-		return err
-	})
-	if err != nil {
-		return 0, fmt.Errorf("store: revision of recipe %s: %w", name, err)
-	}
-	return revision, nil
-}
-
-func revisionOf(ctx context.Context, q querier, name, digest string) (revision int, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT revision FROM recipe_revisions WHERE name = ?1 AND digest = ?2 ORDER BY revision DESC LIMIT 1", name, digest)
-	if err != nil {
-		return 0, err
-	}
-	if err = one(rows, &revision); errors.Is(err, sql.ErrNoRows) {
-		err = inspection.ErrNotFound
-	}
-	return revision, err
-}
-
 // RecipeTemplate returns one picture of a revision, or ErrNotFound.
 func (s *Store) RecipeTemplate(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	p := inspection.Template{Key: key}

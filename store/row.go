@@ -35,14 +35,13 @@ func judgementsOf(result string) string {
 const resultColumns = `r.n, r.image_node, r.id, r.line, r.station, r.camera, r.session, r.seq, r.stub, r.attempt, r.view, r.reference,
 	r.serial, r.run_id, r.lot, r.work_order, r.product, r.recipe, r.captured_at, r.encoder, r.budget_ns, r.simulated,
 	r.image_format, r.pixel_format, r.width, r.height, r.stride, r.image_size, r.image_sha256, r.image_ref, r.image_state,
-	r.effective_verdict, r.effective_source, r.effective_reason, r.received, r.recorded, r.revision, r.image_xxh128, r.keeper, r.tried, r.part, r.duplicate`
+	r.effective_verdict, r.effective_source, r.effective_reason, r.received, r.recorded, r.revision, r.image_xxh128, r.part, r.duplicate`
 
 // row is a row of results with what belongs to it.
 type row struct {
 	n          int64
 	stub       bool
 	imageState string
-	tried      int   // nodes that had the frame before
 	part       int64 // n of the part that the frame belongs to; 0: none
 	duplicate  bool  // the part had the image already, and does not count this frame
 	inspection.Result
@@ -99,7 +98,7 @@ func scanResult(rows *sql.Rows) (*row, error) {
 		&f.View, &f.Reference, &f.Serial, &f.RunID, &f.Lot, &f.WorkOrder, &f.Product, &f.Recipe, timeColumn{&f.CapturedAt},
 		&encoder, &budget, &f.Simulated, textColumn{&im.Format}, &im.PixelFormat, &im.Width, &im.Height, &im.Stride, &im.Size,
 		&im.SHA256, &im.Ref, &r.imageState, textColumn{&e.Verdict}, textColumn{&e.Source}, &e.Reason,
-		timeColumn{&r.Received}, timeColumn{&r.Recorded}, &r.Revision, &im.XXH128, &r.Node, &r.tried, &r.part, &r.duplicate)
+		timeColumn{&r.Received}, timeColumn{&r.Recorded}, &r.Revision, &im.XXH128, &r.part, &r.duplicate)
 	if err != nil {
 		return nil, fmt.Errorf("read a result: %w", err)
 	}

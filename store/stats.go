@@ -53,7 +53,6 @@ func (s *Store) sums(ctx context.Context) (Stats, error) {
 				st.Results[v] += n
 			case sideSimulated:
 				st.Simulated += n
-			case sideElsewhere:
 			}
 			if name == stateNone || holder != s.cfg.holder() {
 				return nil

@@ -312,7 +312,7 @@ func (n *childNode) results(ctx context.Context, session string, thisNode bool) 
 		return nil, err
 	}
 	defer conn.Close()
-	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Session: session}, PageSize: 1000, ThisNode: thisNode}
+	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Session: session}, PageSize: 1000}
 	for {
 		resp, err := assayv1.NewResultServiceClient(conn).ListResults(ctx, req)
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -78,9 +77,6 @@ func (a *app) job(ctx context.Context, next *assayv1.SetJobRequest, set bool) er
 	}
 	if err := a.printOrders(&assayv1.GetJobResponse{Job: resp.GetJob()}); err != nil {
 		return err
-	}
-	if missing := resp.GetMissing(); len(missing) > 0 {
-		fmt.Fprintf(a.out, "These nodes have not heard of it yet: %s\n", strings.Join(missing, ", "))
 	}
 	return nil
 }

@@ -119,7 +119,6 @@ func viewsOf(p *assayv1.Part) string {
 
 func (a *app) listParts(ctx context.Context, client assayv1.PartServiceClient, req *assayv1.ListPartsRequest, limit int, all bool) error {
 	var rows []*assayv1.Part
-	missing := map[string]bool{}
 	for all || len(rows) < limit {
 		req.PageSize = 1000
 		if !all {
@@ -132,17 +131,11 @@ func (a *app) listParts(ctx context.Context, client assayv1.PartServiceClient, r
 			return a.explain("list parts", err)
 		}
 		rows = append(rows, resp.GetParts()...)
-		for _, node := range resp.GetMissing() {
-			missing[node] = true
-		}
 		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
 			break
 		}
 	}
-	if err := a.printParts(rows, req.GetCursor()); err != nil {
-		return err
-	}
-	return notWhole("parts", missing)
+	return a.printParts(rows, req.GetCursor())
 }
 
 // printParts shows a list of parts, and how to go on where there are more.

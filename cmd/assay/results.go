@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -103,7 +102,6 @@ func resultColumns() []column {
 
 func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.ListResultsRequest, limit int, all bool) error {
 	var rows []*assayv1.Result
-	missing := map[string]bool{}
 	for all || len(rows) < limit {
 		req.PageSize = 1000
 		if !all {
@@ -116,25 +114,11 @@ func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClien
 			return a.explain("list results", err)
 		}
 		rows = append(rows, resp.GetResults()...)
-		for _, node := range resp.GetMissing() {
-			missing[node] = true
-		}
 		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
 			break
 		}
 	}
-	if err := a.printResults(rows, req.GetCursor()); err != nil {
-		return err
-	}
-	return notWhole("results", missing)
-}
-
-// notWhole says that there may be more of something at nodes that do not answer; nil: there are none.
-func notWhole(what string, missing map[string]bool) error {
-	if len(missing) == 0 {
-		return nil
-	}
-	return &notWell{what + " of these nodes are not in here, because they do not answer: " + strings.Join(slices.Sorted(maps.Keys(missing)), ", ")}
+	return a.printResults(rows, req.GetCursor())
 }
 
 // printResults prints a page, and the cursor of the next one.

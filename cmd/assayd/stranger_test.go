@@ -131,6 +131,6 @@ func (s *site) listsFor(key, ca string) codes.Code {
 		s.t.Fatal(err)
 	}
 	defer conn.Close()
-	_, err = assayv1.NewResultServiceClient(conn).ListResults(s.t.Context(), &assayv1.ListResultsRequest{ThisNode: true})
+	_, err = assayv1.NewResultServiceClient(conn).ListResults(s.t.Context(), &assayv1.ListResultsRequest{})
 	return status.Code(err)
 }

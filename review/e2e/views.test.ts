@@ -17,8 +17,8 @@ afterAll(() => demo?.end(), patience)
 const json = (r: Route, body: unknown, status = 200) => r.fulfill({ status, json: body })
 
 /** The node answers with these boards, wherever it is asked for results. */
-async function answers(page: Page, results: Result[], left = results.length, missing: string[] = []): Promise<void> {
-  await page.route(/\/v1\/results\?/, r => json(r, { results, nextCursor: '', left, missing }))
+async function answers(page: Page, results: Result[], left = results.length): Promise<void> {
+  await page.route(/\/v1\/results\?/, r => json(r, { results, nextCursor: '', left }))
   await page.route(/\/v1\/results\/[^/]+$/, r => json(r, { result: results.find(b => r.request().url().endsWith(b.id)) }))
 }
 const changed = (change: (r: Result) => void) => boards.map(b => { const c = structuredClone(b); change(c); return c })
@@ -90,7 +90,6 @@ const views: View[] = [
     async act(p) { await press('Digit0', 'KeyH', 'KeyL')(p); await p.locator('.mask').first().waitFor({ state: 'attached' }); await p.locator('.heatmap').waitFor() }, says: t => [t.heatmap],
   },
   { name: 'nothing to do', node: p => answers(p, []), says: t => [t.idle, t.idleNext] },
-  { name: 'nothing to do here, while another node does not answer', node: p => answers(p, [], 0, ['node-2']), says: t => [t.idleMissing, t.missing('node-2'), t.missingNext] },
   { name: 'a board without defects', node: p => answers(p, changed(r => { r.judgements = []; r.announced = [] })), act: press('KeyF'), says: t => [t.noDefects, t.noCall] },
   { name: 'a picture that is being written', node: picture('IMAGE_STATE_PENDING'), says: t => [t.pending, t.pendingNext] },
   { name: 'a picture that was given up', node: picture('IMAGE_STATE_SHED'), says: t => [t.shed, t.shedNext] },

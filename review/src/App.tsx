@@ -101,7 +101,7 @@ export function App({ station }: { station: Station }) {
             <StillStrip board={s.current} call={s.call} />
           </div>
           <StillWhy board={s.current} call={s.call} />
-        </> : <div className="idle" role="status">{s.loading ? <p>{t.loading}</p> : <><h1>{t.idle}</h1><p>{s.missing.length ? t.idleMissing : t.idleNext}</p></>}</div>}
+        </> : <div className="idle" role="status">{s.loading ? <p>{t.loading}</p> : <><h1>{t.idle}</h1><p>{t.idleNext}</p></>}</div>}
       </main>
       <Footer obey={obey} />
     </div>

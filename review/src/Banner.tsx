@@ -10,7 +10,6 @@ export function Banner() {
   } else if (s.ready && !s.ready.ready) {
     lines.push(<p key="ready"><b>{t.notReadyLong}</b> {s.ready.reasons.join(' ')} {t.notReadyNext}</p>)
   }
-  if (s.missing.length) lines.push(<p key="missing"><b>{t.missing(s.missing.join(', '))}</b> {t.missingNext}</p>)
   for (const who of new Set(s.ofOthers.map(o => o.operator))) {
     lines.push(<p key={`of ${who}`}>{t.ofOther(s.ofOthers.filter(o => o.operator === who).length, who)}</p>)
   }

@@ -28,8 +28,6 @@ export interface Snapshot {
   loading: boolean
   /** The node does not answer since then; milliseconds since 1970. */
   awaySince?: number
-  /** Other nodes that do not answer: boards that they recorded are not here. */
-  missing: string[]
   ready?: Ready
   notice?: Notice
   note: string
@@ -62,7 +60,6 @@ export class Station {
   private loading = true
   private fetching = false
   private awaySince?: number
-  private missing: string[] = []
   private ready?: Ready
   private notice?: Notice
   private note = ''
@@ -172,7 +169,7 @@ export class Station {
       left += Number(this.isOpen(b)) - Number(this.counted.get(b.id))
     }
     this.shot = {
-      queue: this.queue, current, call: this.call, left: Math.max(0, left), loading: this.loading, awaySince: this.awaySince, missing: this.missing,
+      queue: this.queue, current, call: this.call, left: Math.max(0, left), loading: this.loading, awaySince: this.awaySince,
       ready: this.ready, notice: this.notice, note: this.note, refused: this.outbox?.refused ?? [], waiting: this.outbox?.waiting ?? 0,
       decided: this.decided, now: Date.now(), scanned: this.scanned, scene: this.scene, sight: this.sight,
       overruling: this.overruling, stale: this.outbox.stale, ofOthers: this.author ? this.outbox.ofOthers : [],
@@ -186,7 +183,6 @@ export class Station {
       const [list, ready] = await Promise.all([this.node.open(pageSize), this.node.ready()])
       this.awaySince = undefined
       this.loading = false
-      this.missing = list.missing
       this.ready = ready
       // What was said while the answer was on its way is not in it: the next one will do.
       if (this.changes === before) {
@@ -195,7 +191,7 @@ export class Station {
         const page = { boards: list.results.map(toBoard), more: list.nextCursor !== '' }
         const gone = queues.vanished(this.queue, page, this.isOpen)
         this.queue = queues.refresh(this.queue, page, this.isOpen)
-        for (const b of gone) this.fetch(b.id).catch(() => { /* its node does not answer: it is in missing */ })
+        for (const b of gone) this.fetch(b.id).catch(() => { /* the node does not answer: the next list tries again */ })
         if (!this.currentID || (!this.shot.current && this.queue.boards.length)) this.toNext('')
       }
       const current = this.shot.current

@@ -46,8 +46,7 @@ export interface Recipe {
   pxPerMm: Record<string, number>
 }
 
-/** missing: nodes whose results are not in it, for they do not answer. */
-export interface ListResults { results: Result[]; nextCursor: string; left: number; missing: string[] }
+export interface ListResults { results: Result[]; nextCursor: string; left: number }
 
 /** A node of the cluster, and what it has to do. wait: seconds, such as "0.012s". */
 export interface Member { name: string; version: string; draining: boolean; load: { waiting: number; inFlight: number; threads: number; wait: string | null } | null }

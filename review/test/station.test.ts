@@ -21,9 +21,9 @@ function storage(): Storage {
 /** A node with boards that records words, or does not while fault is set. */
 function fakeNode(boards: Result[]) {
   const n = {
-    fault: undefined as Error | undefined, calls: 0, missing: [] as string[],
+    fault: undefined as Error | undefined, calls: 0,
     words: (id: string) => boards.find(b => b.id === id)!.dispositions.map(d => d.kind),
-    open: async () => ({ results: boards.filter(b => !b.dispositions.length), nextCursor: '', left: boards.filter(b => !b.dispositions.length).length, missing: n.missing }),
+    open: async () => ({ results: boards.filter(b => !b.dispositions.length), nextCursor: '', left: boards.filter(b => !b.dispositions.length).length }),
     result: async (id: string) => boards.find(b => b.id === id)!,
     withSerial: async (serial: string) => boards.filter(b => b.frame?.serial === serial),
     members: async () => ({ members: [], warnings: [], differences: [] }),
@@ -117,19 +117,6 @@ test('nobody decides without a name', async () => {
   stop()
   decide(s, 'real')
   expect([s.snapshot().notice, node.calls]).toEqual(['name', 0])
-})
-
-test('a node that does not answer is named, and its boards stay', async () => {
-  const a = result('a', 1, 1), boards = [a, result('b', 2, 1)], node = fakeNode(boards)
-  const s = await begin(node)
-  expect(s.snapshot().missing).toEqual([])
-  boards.shift()
-  node.missing = ['node-2']
-  node.result = async () => { throw new Error('node-2 does not answer') }
-  s.retry()
-  await soon(() => expect(s.snapshot().missing).toEqual(['node-2']))
-  expect(s.snapshot().queue.boards.map(b => b.id)).toEqual(['a', 'b'])
-  expect(s.snapshot().awaySince).toBeUndefined()
 })
 
 test('a missed defect is recorded with its class and place, and the chosen one still waits', async () => {

@@ -92,22 +92,6 @@ func serialsOfRuns(t *testing.T, s Store) {
 	if r := get(t, s, bottom.Key); r.Frame.Serial != "A" {
 		t.Errorf("the later frame has serial %q, want A", r.Frame.Serial)
 	}
-	run := inspection.RunKey{Line: "L1", Station: "S1", RunID: "elsewhere"}
-	if err := s.SetRunSerial(t.Context(), run, "B"); err != nil {
-		t.Fatal(err)
-	}
-	commit(t, s, of(shot{station: "S1", run: "elsewhere", verdict: inspection.Fail}))
-	if p := latest(t, s, "S1", "B"); p.Verdict != inspection.Fail {
-		t.Errorf("the serial was known before the frame: got %s, want FAIL", p.Verdict)
-	}
-	commit(t, s, of(shot{station: "S1", run: "here", verdict: inspection.Fail}))
-	run.RunID = "here"
-	if err := s.SetRunSerial(t.Context(), run, "C"); err != nil {
-		t.Fatal(err)
-	}
-	if p := latest(t, s, "S1", "C"); p.Verdict != inspection.Fail {
-		t.Errorf("the frame was there before the serial: got %s, want FAIL", p.Verdict)
-	}
 }
 
 // wordsOnParts: one word turns a part whose pictures are all there, others are told once, and a missing view stays missing.

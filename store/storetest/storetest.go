@@ -29,7 +29,6 @@ type Store interface {
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
-	SetRunSerial(ctx context.Context, run inspection.RunKey, serial string) error
 	DisposePart(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Part, error)
 	CloseParts(ctx context.Context) (closed int, err error)
 }

@@ -61,17 +61,8 @@ class _Frame:
         self.refusals = 0  # answers that were not recorded
         self.not_before = 0.0
         self.sent = False  # on the stream of now, and without an answer
-        self.nodes: list[str] = []  # that had the frame or a note on it, by name
         self.verdict: Verdict | None = None
         self.decided = threading.Event()
-
-
-def _tried(nodes: list[str], node: str) -> list[str]:
-    """The other nodes that had a frame or a note on it before `node`, which gets one now and is added to `nodes`."""
-    others = [name for name in nodes if name != node]
-    if node not in nodes:
-        nodes.append(node)
-    return others
 
 
 def _stamp(sent: pb.SendTime, now: float) -> None:
@@ -125,8 +116,8 @@ class Camera:
         self._terms: dict[str, pb.RecipeTerms] = {}  # by recipe; none until a node has answered
         self._seq = itertools.count(1)
         self._kept: dict[int, _Frame] = {}  # by seq, the oldest first
-        # By "announced" or "dropped" and seq, until recorded; with the nodes of the frame.
-        self._notes: dict[tuple[str, int], tuple[pb.InspectRequest, list[str]]] = {}
+        # By "announced" or "dropped" and seq, until recorded.
+        self._notes: dict[tuple[str, int], pb.InspectRequest] = {}
         self._link: _Link | None = None
         self._error = "no node has answered yet"
         self._closed = False
@@ -237,7 +228,7 @@ class Camera:
         fallback = terms.fallback if terms and terms.fallback != types.VERDICT_PASS else types.VERDICT_UNDETERMINED
         said = pb.Announced(seq=header.seq, verdict=fallback, reason=reason, simulated=header.simulated)
         said.at.GetCurrentTime()
-        self._notes["announced", header.seq] = pb.InspectRequest(announced=said), frame.nodes
+        self._notes["announced", header.seq] = pb.InspectRequest(announced=said)
         return self._decide(frame, Verdict(NAMES.get(fallback, "UNDETERMINED"), "camera", header.seq, reason, detail))
 
     def _decide(self, frame: _Frame, verdict: Verdict) -> Verdict:
@@ -257,7 +248,7 @@ class Camera:
             simulated=header.simulated, serial=header.serial, run_id=header.run_id, recipe=header.recipe or self._hello.recipe,
         )  # fmt: skip
         gap.at.GetCurrentTime()
-        self._notes["dropped", header.seq] = pb.InspectRequest(dropped=gap), frame.nodes
+        self._notes["dropped", header.seq] = pb.InspectRequest(dropped=gap)
         if frame.verdict is None:
             self._fall_back(frame, reason, why)
 
@@ -266,12 +257,10 @@ class Camera:
         now = time.monotonic()
         if link.welcome is None or link.over or self._closed:
             return None
-        for key, (note, nodes) in self._notes.items():
+        for key, note in self._notes.items():
             if now - link.notes_sent.get(key, -NOTE_AGAIN) >= NOTE_AGAIN:
                 link.notes_sent[key] = now
-                request = pb.InspectRequest.FromString(note.SerializeToString())
-                getattr(request, key[0]).tried.extend(_tried(nodes, link.welcome.node))
-                return request
+                return note
         ready = [f for f in self._kept.values() if not f.sent and f.not_before <= now] if link.credits else []
         ready.sort(key=lambda f: f.verdict is not None)
         for frame in ready:
@@ -284,7 +273,6 @@ class Camera:
             else:  # the gate has its verdict; the model's is still evidence, and gets the recipe's whole budget
                 frame.header.ClearField("budget")
             request = pb.InspectRequest(frame=pb.Frame(header=frame.header, image=frame.image))
-            request.frame.header.tried.extend(_tried(frame.nodes, link.welcome.node))
             if (size := request.ByteSize()) > link.welcome.max_message_bytes:
                 self._drop(frame, "TOO_LARGE", f"a frame of {size} bytes: the node takes {link.welcome.max_message_bytes}")
                 return self._next(link)

@@ -361,10 +361,8 @@ func (x *SetJobRequest) GetBy() string {
 }
 
 type SetJobResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Job   *JobOrder              `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// Other nodes of the cluster that have not heard of it yet, and will when they answer again.
-	Missing       []string `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           *JobOrder              `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -406,13 +404,6 @@ func (x *SetJobResponse) GetJob() *JobOrder {
 	return nil
 }
 
-func (x *SetJobResponse) GetMissing() []string {
-	if x != nil {
-		return x.Missing
-	}
-	return nil
-}
-
 var File_assay_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_assay_v1_jobs_proto_rawDesc = "" +
@@ -447,10 +438,9 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\aproduct\x18\x05 \x01(\tR\aproduct\x12\x16\n" +
 	"\x06recipe\x18\x06 \x01(\tR\x06recipe\x12\x1a\n" +
 	"\bexpected\x18\a \x01(\x05R\bexpected\x12\x0e\n" +
-	"\x02by\x18\b \x01(\tR\x02by\"P\n" +
+	"\x02by\x18\b \x01(\tR\x02by\"E\n" +
 	"\x0eSetJobResponse\x12$\n" +
-	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12\x18\n" +
-	"\amissing\x18\x02 \x03(\tR\amissing2\x86\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03jobJ\x04\b\x02\x10\x03R\amissing2\x86\x01\n" +
 	"\n" +
 	"JobService\x12;\n" +
 	"\x06GetJob\x12\x17.assay.v1.GetJobRequest\x1a\x18.assay.v1.GetJobResponse\x12;\n" +

@@ -9,7 +9,7 @@ package assayv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	_ "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -63,9 +63,7 @@ type Part struct {
 	Revision uint64 `protobuf:"varint,21,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Frames that state no run_id join it until then.
 	Until *timestamppb.Timestamp `protobuf:"bytes,22,opt,name=until,proto3" json:"until,omitempty"`
-	// Name of the node that recorded it. A part whose frames came to several nodes is listed once for each, with the frames that it has.
-	Node string `protobuf:"bytes,23,opt,name=node,proto3" json:"node,omitempty"`
-	// Counts at that node.
+	// Rises in the order of recording.
 	Number int64 `protobuf:"varint,24,opt,name=number,proto3" json:"number,omitempty"`
 	// Many parts had this serial within minutes. The interlock refuses it.
 	SerialInDoubt bool `protobuf:"varint,25,opt,name=serial_in_doubt,json=serialInDoubt,proto3" json:"serial_in_doubt,omitempty"`
@@ -255,13 +253,6 @@ func (x *Part) GetUntil() *timestamppb.Timestamp {
 		return x.Until
 	}
 	return nil
-}
-
-func (x *Part) GetNode() string {
-	if x != nil {
-		return x.Node
-	}
-	return ""
 }
 
 func (x *Part) GetNumber() int64 {
@@ -490,7 +481,6 @@ type GetPartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id of any frame of the part.
 	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	ThisNode      bool   `protobuf:"varint,2,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -530,13 +520,6 @@ func (x *GetPartRequest) GetId() string {
 		return x.Id
 	}
 	return ""
-}
-
-func (x *GetPartRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
 }
 
 type GetPartResponse struct {
@@ -590,7 +573,6 @@ type ListPartsRequest struct {
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// From the page before. A cursor of another filter is refused with INVALID_ARGUMENT.
 	Cursor        string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	ThisNode      bool   `protobuf:"varint,4,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -646,21 +628,11 @@ func (x *ListPartsRequest) GetCursor() string {
 	return ""
 }
 
-func (x *ListPartsRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
-}
-
 type ListPartsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Parts []*Part                `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
 	// Empty at the end.
-	NextCursor string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
-	// Nodes whose parts are not in here, because they did not answer within 2 s or are gone: by name, or by their address in cluster.join.
-	// Empty: the answer is whole.
-	Missing       []string `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`
+	NextCursor    string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -709,20 +681,11 @@ func (x *ListPartsResponse) GetNextCursor() string {
 	return ""
 }
 
-func (x *ListPartsResponse) GetMissing() []string {
-	if x != nil {
-		return x.Missing
-	}
-	return nil
-}
-
 type WatchPartsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Filter *PartFilter            `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Go on after this cursor. Empty: from now on; "0": from the beginning.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
-	// The first answer then comes at once, also where nothing changed.
-	ThisNode bool `protobuf:"varint,3,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	// Parts in one answer, 1 to 1000; 0 means 100.
 	PageSize      int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -773,13 +736,6 @@ func (x *WatchPartsRequest) GetAfter() string {
 	return ""
 }
 
-func (x *WatchPartsRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
-}
-
 func (x *WatchPartsRequest) GetPageSize() int32 {
 	if x != nil {
 		return x.PageSize
@@ -792,9 +748,7 @@ type WatchPartsResponse struct {
 	// In the order of their changes.
 	Parts []*Part `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
 	// Keep it: a watch that names it goes on after these parts.
-	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Nodes that did not answer. Their changes come later.
-	Missing       []string `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`
+	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -843,19 +797,11 @@ func (x *WatchPartsResponse) GetCursor() string {
 	return ""
 }
 
-func (x *WatchPartsResponse) GetMissing() []string {
-	if x != nil {
-		return x.Missing
-	}
-	return nil
-}
-
 type SetSerialRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id of any frame of the part.
 	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Serial        string `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
-	ThisNode      bool   `protobuf:"varint,3,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -902,13 +848,6 @@ func (x *SetSerialRequest) GetSerial() string {
 		return x.Serial
 	}
 	return ""
-}
-
-func (x *SetSerialRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
 }
 
 type SetSerialResponse struct {
@@ -963,7 +902,6 @@ type DisposePartRequest struct {
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	// In the order in which they were said, 1 to 1000: judged_good, judged_bad, inconclusive or withdrawn.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
-	ThisNode      bool    `protobuf:"varint,4,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1017,13 +955,6 @@ func (x *DisposePartRequest) GetWords() []*Word {
 		return x.Words
 	}
 	return nil
-}
-
-func (x *DisposePartRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
 }
 
 type DisposePartResponse struct {
@@ -1080,9 +1011,7 @@ type MayPassRequest struct {
 	// Only when it was judged by this recipe and no other one.
 	Recipe string `protobuf:"bytes,4,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	// Only when the run began after this time: the part was reworked and measured again.
-	Since *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
-	// Of the frames of this node alone: nodes of a cluster ask each other so.
-	ThisNode      bool `protobuf:"varint,6,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
+	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1152,13 +1081,6 @@ func (x *MayPassRequest) GetSince() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *MayPassRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
-}
-
 type MayPassResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Nothing but true means yes.
@@ -1170,9 +1092,7 @@ type MayPassResponse struct {
 	// The run that was looked at; absent where there is none.
 	Part *Part `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
 	// The node's clock.
-	Answered *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=answered,proto3" json:"answered,omitempty"`
-	// By how much that clock was set since the run began: its times may be wrong by as much. Absent: it was not.
-	ClockSet      *durationpb.Duration `protobuf:"bytes,6,opt,name=clock_set,json=clockSet,proto3" json:"clock_set,omitempty"`
+	Answered      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=answered,proto3" json:"answered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1238,13 +1158,6 @@ func (x *MayPassResponse) GetPart() *Part {
 func (x *MayPassResponse) GetAnswered() *timestamppb.Timestamp {
 	if x != nil {
 		return x.Answered
-	}
-	return nil
-}
-
-func (x *MayPassResponse) GetClockSet() *durationpb.Duration {
-	if x != nil {
-		return x.ClockSet
 	}
 	return nil
 }
@@ -1685,7 +1598,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf9\x05\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf1\x05\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -1710,10 +1623,9 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x05first\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\x05first\x12.\n" +
 	"\x04last\x18\x14 \x01(\v2\x1a.google.protobuf.TimestampR\x04last\x12\x1a\n" +
 	"\brevision\x18\x15 \x01(\x04R\brevision\x120\n" +
-	"\x05until\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x12\n" +
-	"\x04node\x18\x17 \x01(\tR\x04node\x12\x16\n" +
+	"\x05until\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x16\n" +
 	"\x06number\x18\x18 \x01(\x03R\x06number\x12&\n" +
-	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubt\"\x82\x01\n" +
+	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubtJ\x04\b\x17\x10\x18R\x04node\"\x82\x01\n" +
 	"\bPartView\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +
@@ -1735,58 +1647,49 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x04from\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
-	"\x05lines\x18\x14 \x03(\tR\x05lines\"=\n" +
+	"\x05lines\x18\x14 \x03(\tR\x05lines\"1\n" +
 	"\x0eGetPartRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tthis_node\x18\x02 \x01(\bR\bthisNode\"5\n" +
+	"\x02id\x18\x01 \x01(\tR\x02idJ\x04\b\x02\x10\x03R\tthis_node\"5\n" +
 	"\x0fGetPartResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\x92\x01\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\x86\x01\n" +
 	"\x10ListPartsRequest\x12,\n" +
 	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1b\n" +
-	"\tthis_node\x18\x04 \x01(\bR\bthisNode\"t\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursorJ\x04\b\x04\x10\x05R\tthis_node\"i\n" +
 	"\x11ListPartsResponse\x12$\n" +
 	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\x12\x18\n" +
-	"\amissing\x18\x03 \x03(\tR\amissing\"\x91\x01\n" +
+	"nextCursorJ\x04\b\x03\x10\x04R\amissing\"\x85\x01\n" +
 	"\x11WatchPartsRequest\x12,\n" +
 	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x1b\n" +
-	"\tthis_node\x18\x03 \x01(\bR\bthisNode\x12\x1b\n" +
-	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\"l\n" +
+	"\tpage_size\x18\x04 \x01(\x05R\bpageSizeJ\x04\b\x03\x10\x04R\tthis_node\"a\n" +
 	"\x12WatchPartsResponse\x12$\n" +
 	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x18\n" +
-	"\amissing\x18\x03 \x03(\tR\amissing\"W\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursorJ\x04\b\x03\x10\x04R\amissing\"K\n" +
 	"\x10SetSerialRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06serial\x18\x02 \x01(\tR\x06serial\x12\x1b\n" +
-	"\tthis_node\x18\x03 \x01(\bR\bthisNode\"7\n" +
+	"\x06serial\x18\x02 \x01(\tR\x06serialJ\x04\b\x03\x10\x04R\tthis_node\"7\n" +
 	"\x11SetSerialResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\x83\x01\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"w\n" +
 	"\x12DisposePartRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12$\n" +
-	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05words\x12\x1b\n" +
-	"\tthis_node\x18\x04 \x01(\bR\bthisNode\"9\n" +
+	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05wordsJ\x04\b\x04\x10\x05R\tthis_node\"9\n" +
 	"\x13DisposePartResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xbd\x01\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xb1\x01\n" +
 	"\x0eMayPassRequest\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x120\n" +
-	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1b\n" +
-	"\tthis_node\x18\x06 \x01(\bR\bthisNode\"\xe3\x01\n" +
+	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05sinceJ\x04\b\x06\x10\aR\tthis_node\"\xbc\x01\n" +
 	"\x0fMayPassResponse\x12\x10\n" +
 	"\x03yes\x18\x01 \x01(\bR\x03yes\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\"\n" +
 	"\x04part\x18\x04 \x01(\v2\x0e.assay.v1.PartR\x04part\x126\n" +
-	"\banswered\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\banswered\x126\n" +
-	"\tclock_set\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\bclockSet\"Y\n" +
+	"\banswered\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bansweredJ\x04\b\x06\x10\aR\tclock_set\"Y\n" +
 	"\x13ReleasePartsRequest\x12\x18\n" +
 	"\aserials\x18\x01 \x03(\tR\aserials\x12\x10\n" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x16\n" +
@@ -1867,7 +1770,6 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(Verdict)(0),                   // 23: assay.v1.Verdict
 	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
 	(*Word)(nil),                   // 25: assay.v1.Word
-	(*durationpb.Duration)(nil),    // 26: google.protobuf.Duration
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
 	23, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
@@ -1890,35 +1792,34 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	24, // 17: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
 	0,  // 18: assay.v1.MayPassResponse.part:type_name -> assay.v1.Part
 	24, // 19: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
-	26, // 20: assay.v1.MayPassResponse.clock_set:type_name -> google.protobuf.Duration
-	19, // 21: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	24, // 22: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	20, // 23: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	24, // 24: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	24, // 25: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
-	3,  // 26: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	5,  // 27: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	7,  // 28: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	13, // 29: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
-	9,  // 30: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	11, // 31: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
-	15, // 32: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
-	17, // 33: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	21, // 34: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
-	4,  // 35: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	6,  // 36: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	8,  // 37: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	14, // 38: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
-	10, // 39: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	12, // 40: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
-	16, // 41: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
-	18, // 42: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	22, // 43: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
-	35, // [35:44] is the sub-list for method output_type
-	26, // [26:35] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	19, // 20: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	24, // 21: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	20, // 22: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	24, // 23: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	24, // 24: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
+	3,  // 25: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	5,  // 26: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	7,  // 27: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	13, // 28: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
+	9,  // 29: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	11, // 30: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
+	15, // 31: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	17, // 32: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	21, // 33: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
+	4,  // 34: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	6,  // 35: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	8,  // 36: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	14, // 37: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
+	10, // 38: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	12, // 39: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
+	16, // 40: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	18, // 41: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	22, // 42: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
+	34, // [34:43] is the sub-list for method output_type
+	25, // [25:34] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }

@@ -35,7 +35,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // What became of parts: the MES's side of a node. A part is one run: one measurement of a serial at one station, joined from its
-// frames. In a cluster any node answers for all; this_node in a request asks for what the node itself has.
+// frames. In a cluster any node answers for all.
 type PartServiceClient interface {
 	// The part of a frame, by the frame's result id. NOT_FOUND when there is none.
 	GetPart(ctx context.Context, in *GetPartRequest, opts ...grpc.CallOption) (*GetPartResponse, error)
@@ -172,7 +172,7 @@ func (c *partServiceClient) Replay(ctx context.Context, in *ReplayRequest, opts 
 // for forward compatibility.
 //
 // What became of parts: the MES's side of a node. A part is one run: one measurement of a serial at one station, joined from its
-// frames. In a cluster any node answers for all; this_node in a request asks for what the node itself has.
+// frames. In a cluster any node answers for all.
 type PartServiceServer interface {
 	// The part of a frame, by the frame's result id. NOT_FOUND when there is none.
 	GetPart(context.Context, *GetPartRequest) (*GetPartResponse, error)

@@ -91,9 +91,9 @@ type Result struct {
 	// Grows with every change in the store.
 	Revision    uint64 `protobuf:"varint,11,opt,name=revision,proto3" json:"revision,omitempty"`
 	IsSimulated bool   `protobuf:"varint,12,opt,name=is_simulated,json=isSimulated,proto3" json:"is_simulated,omitempty"`
-	// Name of the node that lists the result and has its image.
+	// Name of the node that recorded the frame and has its image.
 	Node string `protobuf:"bytes,14,opt,name=node,proto3" json:"node,omitempty"`
-	// Counts the results of that node, from 1.
+	// Rises in the order of recording.
 	Number        int64 `protobuf:"varint,15,opt,name=number,proto3" json:"number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -840,7 +840,6 @@ type DisposeRequest struct {
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	// In the order in which they were said, 1 to 1000.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
-	ThisNode      bool    `protobuf:"varint,4,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -896,13 +895,6 @@ func (x *DisposeRequest) GetWords() []*Word {
 	return nil
 }
 
-func (x *DisposeRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
-}
-
 type DisposeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As it is with the words. Its heatmaps have no picture.
@@ -955,7 +947,6 @@ type GetResultRequest struct {
 	Key *FrameKey `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// Send the image along.
 	WithImage     bool `protobuf:"varint,3,opt,name=with_image,json=withImage,proto3" json:"with_image,omitempty"`
-	ThisNode      bool `protobuf:"varint,4,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1007,13 +998,6 @@ func (x *GetResultRequest) GetKey() *FrameKey {
 func (x *GetResultRequest) GetWithImage() bool {
 	if x != nil {
 		return x.WithImage
-	}
-	return false
-}
-
-func (x *GetResultRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
 	}
 	return false
 }
@@ -1276,7 +1260,6 @@ type ListResultsRequest struct {
 	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Oldest first; newest first otherwise.
 	Ascending     bool `protobuf:"varint,4,opt,name=ascending,proto3" json:"ascending,omitempty"`
-	ThisNode      bool `protobuf:"varint,5,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1339,23 +1322,13 @@ func (x *ListResultsRequest) GetAscending() bool {
 	return false
 }
 
-func (x *ListResultsRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
-}
-
 type ListResultsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Results []*Result              `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// Empty at the end.
 	NextCursor string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
 	// With filter.open: how many results pass the filter now, on all pages. Otherwise 0.
-	Left int32 `protobuf:"varint,3,opt,name=left,proto3" json:"left,omitempty"`
-	// Nodes whose results are not in here, because they did not answer within 2 s or are gone: by name, or by their address in
-	// cluster.join. Empty: the answer is whole.
-	Missing       []string `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty"`
+	Left          int32 `protobuf:"varint,3,opt,name=left,proto3" json:"left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1411,19 +1384,11 @@ func (x *ListResultsResponse) GetLeft() int32 {
 	return 0
 }
 
-func (x *ListResultsResponse) GetMissing() []string {
-	if x != nil {
-		return x.Missing
-	}
-	return nil
-}
-
 type WatchResultsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Filter *ResultFilter          `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Resume after this cursor. Empty: from now on; "0": from the beginning.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	ThisNode      bool   `protobuf:"varint,3,opt,name=this_node,json=thisNode,proto3" json:"this_node,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1470,13 +1435,6 @@ func (x *WatchResultsRequest) GetCursor() string {
 		return x.Cursor
 	}
 	return ""
-}
-
-func (x *WatchResultsRequest) GetThisNode() bool {
-	if x != nil {
-		return x.ThisNode
-	}
-	return false
 }
 
 type WatchResultsResponse struct {
@@ -1618,20 +1576,18 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x03box\x18\t \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\n" +
 	" \x01(\bR\x05blind\x12\x1a\n" +
-	"\brevision\x18\v \x01(\x04R\brevision\"\x7f\n" +
+	"\brevision\x18\v \x01(\x04R\brevision\"s\n" +
 	"\x0eDisposeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12$\n" +
-	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05words\x12\x1b\n" +
-	"\tthis_node\x18\x04 \x01(\bR\bthisNode\";\n" +
+	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05wordsJ\x04\b\x04\x10\x05R\tthis_node\";\n" +
 	"\x0fDisposeResponse\x12(\n" +
-	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\"\x84\x01\n" +
+	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\"x\n" +
 	"\x10GetResultRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
 	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x12\x1d\n" +
 	"\n" +
-	"with_image\x18\x03 \x01(\bR\twithImage\x12\x1b\n" +
-	"\tthis_node\x18\x04 \x01(\bR\bthisNode\"S\n" +
+	"with_image\x18\x03 \x01(\bR\twithImageJ\x04\b\x04\x10\x05R\tthis_node\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
 	"\x05image\x18\x02 \x01(\fR\x05image\"\xc6\x04\n" +
@@ -1656,23 +1612,20 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x02to\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x121\n" +
 	"\tsimulated\x18\x11 \x01(\x0e2\x13.assay.v1.SimulatedR\tsimulated\x12\x12\n" +
 	"\x04open\x18\x12 \x01(\bR\x04open\x12\x14\n" +
-	"\x05lines\x18\x14 \x03(\tR\x05lines\"\xb4\x01\n" +
+	"\x05lines\x18\x14 \x03(\tR\x05lines\"\xa8\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1c\n" +
-	"\tascending\x18\x04 \x01(\bR\tascending\x12\x1b\n" +
-	"\tthis_node\x18\x05 \x01(\bR\bthisNode\"\x90\x01\n" +
+	"\tascending\x18\x04 \x01(\bR\tascendingJ\x04\b\x05\x10\x06R\tthis_node\"\x85\x01\n" +
 	"\x13ListResultsResponse\x12*\n" +
 	"\aresults\x18\x01 \x03(\v2\x10.assay.v1.ResultR\aresults\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
 	"nextCursor\x12\x12\n" +
-	"\x04left\x18\x03 \x01(\x05R\x04left\x12\x18\n" +
-	"\amissing\x18\x04 \x03(\tR\amissing\"z\n" +
+	"\x04left\x18\x03 \x01(\x05R\x04leftJ\x04\b\x04\x10\x05R\amissing\"n\n" +
 	"\x13WatchResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1b\n" +
-	"\tthis_node\x18\x03 \x01(\bR\bthisNode\"X\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursorJ\x04\b\x03\x10\x04R\tthis_node\"X\n" +
 	"\x14WatchResultsResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor*Q\n" +

@@ -29,8 +29,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// What was recorded: the MES's and the operator's side of a node. In a cluster any node answers for all; this_node in a request asks
-// for what the node itself has.
+// What was recorded: the MES's and the operator's side of a node. In a cluster any node answers for all.
 type ResultServiceClient interface {
 	// One result by its id or by its frame key. NOT_FOUND when there is none.
 	GetResult(ctx context.Context, in *GetResultRequest, opts ...grpc.CallOption) (*GetResultResponse, error)
@@ -107,8 +106,7 @@ func (c *resultServiceClient) Dispose(ctx context.Context, in *DisposeRequest, o
 // All implementations must embed UnimplementedResultServiceServer
 // for forward compatibility.
 //
-// What was recorded: the MES's and the operator's side of a node. In a cluster any node answers for all; this_node in a request asks
-// for what the node itself has.
+// What was recorded: the MES's and the operator's side of a node. In a cluster any node answers for all.
 type ResultServiceServer interface {
 	// One result by its id or by its frame key. NOT_FOUND when there is none.
 	GetResult(context.Context, *GetResultRequest) (*GetResultResponse, error)

@@ -50,8 +50,6 @@ CREATE TABLE results (
         CASE WHEN simulated = 1 OR effective_verdict = 'PASS' THEN 0 WHEN reviewed = 1 THEN 1 ELSE 2 END) STORED,
     image_xxh128      TEXT COLLATE "C" NOT NULL DEFAULT '',
     open              BIGINT NOT NULL CHECK (open IN (0, 1)),
-    keeper            TEXT COLLATE "C" NOT NULL DEFAULT '',
-    tried             BIGINT NOT NULL DEFAULT 0,
     part              BIGINT NOT NULL DEFAULT 0,
     image_node        TEXT COLLATE "C" NOT NULL DEFAULT '',
     duplicate         BIGINT NOT NULL DEFAULT 0,
@@ -191,17 +189,6 @@ CREATE TABLE changes (
     wall     BIGINT NOT NULL DEFAULT 0
 );
 INSERT INTO changes (one, revision) VALUES (1, 0);
-
-CREATE TABLE claims (
-    node   TEXT COLLATE "C" NOT NULL,
-    result BIGINT NOT NULL,
-    PRIMARY KEY (node, result)
-);
-CREATE INDEX claims_result ON claims (result);
-
-CREATE TABLE handovers (
-    result BIGINT PRIMARY KEY
-);
 
 CREATE TABLE acts (
     kind  TEXT COLLATE "C" NOT NULL,
@@ -348,26 +335,6 @@ CREATE TABLE job_orders (
     expected   BIGINT NOT NULL,
     since      BIGINT NOT NULL DEFAULT 0,
     PRIMARY KEY (line, station, count, at, by, peer)
-);
-
-CREATE TABLE unfinished_serials (
-    serial  TEXT COLLATE "C" NOT NULL,
-    line    TEXT COLLATE "C" NOT NULL,
-    station TEXT COLLATE "C" NOT NULL,
-    run_id  TEXT COLLATE "C" NOT NULL,
-    PRIMARY KEY (serial, line, station, run_id)
-);
-
-CREATE TABLE stores (
-    node TEXT COLLATE "C" PRIMARY KEY,
-    id   TEXT COLLATE "C" NOT NULL,
-    lost BIGINT NOT NULL DEFAULT 0
-);
-
-CREATE TABLE entrusted (
-    node   TEXT COLLATE "C" NOT NULL,
-    result BIGINT NOT NULL,
-    PRIMARY KEY (node, result)
 );
 
 CREATE TABLE clock_sets (

@@ -1,0 +1,94 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	recipesTimeout = 2 * time.Second
+	imageTimeout   = 20 * time.Second
+)
+
+// Images are those that this node can read. For another node's, Open returns ErrNotFound and says where it is.
+type Images interface {
+	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
+}
+
+// Peers fetches from other nodes what the shared database does not have: images, and which recipes are ready.
+// It is safe for concurrent use.
+type Peers struct {
+	name    string
+	images  Images
+	members func() []Member
+	conns   conns
+}
+
+// NewPeers returns the peers of the node called name. Close must be called.
+func NewPeers(name string, images Images, members func() []Member, to Transport) *Peers {
+	return &Peers{name: name, images: images, members: members, conns: conns{transport: to}}
+}
+
+// Close ends the connections to other nodes.
+func (p *Peers) Close(context.Context) error {
+	p.conns.keepOnly(nil)
+	return nil
+}
+
+func (p *Peers) alive() []Member {
+	members := p.members()
+	p.conns.keepOnly(members)
+	return members
+}
+
+// Open returns a result's image from the node that holds it. ErrNotReady names that node while it is away.
+func (p *Peers) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	content, info, err := p.images.Open(ctx, id)
+	if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImageKept || info.Node == p.name {
+		return content, info, err
+	}
+	resp, err := p.fetch(ctx, info.Node, id)
+	if err != nil {
+		return nil, info, fmt.Errorf("%w: the image is on node %s, which does not answer (%s): start that node, and ask again",
+			inspection.ErrNotReady, info.Node, status.Convert(err).Message())
+	}
+	info = proto.ToImageInfo(resp.GetResult().GetImage())
+	if len(resp.GetImage()) == 0 {
+		return nil, info, fmt.Errorf("node %s no longer has the image of result %s: %w", info.Node, id, inspection.ErrNotFound)
+	}
+	return fetchedImage{bytes.NewReader(resp.GetImage())}, info, nil
+}
+
+func (p *Peers) fetch(ctx context.Context, node string, id inspection.ResultID) (*assayv1.GetResultResponse, error) {
+	members := p.alive()
+	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
+	if i < 0 {
+		return nil, errors.New("it is not in the cluster now")
+	}
+	conn, err := p.conns.to(members[i])
+	if err != nil {
+		return nil, err
+	}
+	ctx, end := context.WithTimeout(ctx, imageTimeout)
+	defer end()
+	req := &assayv1.GetResultRequest{Id: string(id), WithImage: true}
+	return assayv1.NewResultServiceClient(conn).GetResult(ctx, req, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+}
+
+type fetchedImage struct{ *bytes.Reader }
+
+// Close implements io.Closer.
+func (fetchedImage) Close() error { return nil }
