@@ -215,19 +215,13 @@ func numberRun(p *partRow, others []*partRow) {
 // SerialWarnings names the serials that too many parts had within the last hour.
 func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err error) {
 	err = s.snapshot(ctx, s.own, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT DISTINCT serial, line, station FROM (SELECT serial, line, station FROM parts INDEXED BY parts_in_doubt
-			WHERE serial_in_doubt = 1 AND deadline > ?1 ORDER BY deadline DESC LIMIT 100) p ORDER BY serial, line, station LIMIT 5`, int64(s.w.timeline.now().Add(-time.Hour)))
-		if err != nil {
-			return err
-		}
-		return each(rows, func() error {
+		warnings, err = readAll(ctx, q, func(rows *sql.Rows) (string, error) {
 			var serial, line, station string
-			if err := rows.Scan(&serial, &line, &station); err != nil {
-				return err
-			}
-			warnings = append(warnings, fmt.Sprintf("%s/%s: %s", line, station, inspection.SerialDoubt(serial)))
-			return nil
-		})
+			err := rows.Scan(&serial, &line, &station)
+			return fmt.Sprintf("%s/%s: %s", line, station, inspection.SerialDoubt(serial)), err
+		}, `SELECT DISTINCT serial, line, station FROM (SELECT serial, line, station FROM parts INDEXED BY parts_in_doubt
+			WHERE serial_in_doubt = 1 AND deadline > ?1 ORDER BY deadline DESC LIMIT 100) p ORDER BY serial, line, station LIMIT 5`, int64(s.w.timeline.now().Add(-time.Hour)))
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: read the serials that are in doubt: %w", err)
