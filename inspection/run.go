@@ -18,6 +18,8 @@ type RunOrder struct {
 	LastBad Instant     `json:"bad,omitempty"` // receipt of the last frame that was not PASS; 0: none
 	Sources []RunSource `json:"sources,omitempty"`
 	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
+
+	Imported *Imported `json:"imported,omitempty"` // nil: the run began in this database
 }
 
 // RunSource is the newest image of one view that one camera session gave to a run.
@@ -111,6 +113,8 @@ func (o *RunOrder) delay() time.Duration {
 func (p *Part) Supersedes(old *Part) bool {
 	taken, received := p.Order.Began()
 	switch {
+	case p.importedAfter(old) && !old.importedAfter(p):
+		return true
 	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
 		return false
 	case received <= old.Order.LastBad: // a bad frame that comes late can only harden, whatever age it states
@@ -150,6 +154,9 @@ func (o *RunOrder) follows(old RunSource) bool {
 func (p *Part) Outranks(other *Part) bool {
 	if p.Verdict != other.Verdict {
 		return p.Verdict.MoreCareful(other.Verdict)
+	}
+	if p.Order.held() != other.Order.held() {
+		return p.Order.held()
 	}
 	mine, _ := p.Order.Began()
 	theirs, _ := other.Order.Began()

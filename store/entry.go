@@ -11,6 +11,7 @@ type item struct {
 	*inspection.Entry
 	id        inspection.ResultID
 	inferred  bool          // see member
+	imported  bool          // see member
 	judgement *judgementRow // of a frame or alone
 }
 

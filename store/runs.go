@@ -21,10 +21,14 @@ type member struct {
 	received int64 // as its result has it
 	at       inspection.CaptureTime
 	inferred bool // the frame did not state its serial: its run id did
+	imported bool // the importer finds its part, and its capture time is unknown
 }
 
 // member describes an entry's frame. One that says nothing of its capture was taken when it was received.
 func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
+	if it.imported {
+		return member{frame: f, received: receivedAt(it.Received, now), imported: true, at: inspection.CaptureTime{Latest: t.w.timeline.now()}}
+	}
 	capture := f.Capture
 	if capture.Received.IsZero() {
 		capture.Received = cmp.Or(it.Received, time.Now())
@@ -54,7 +58,7 @@ func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) 
 // good part of an image that no camera took, and none for a gap of which nothing is known but its number.
 func (t *tx) runOf(m member) (to placement, err error) {
 	f, fresh := m.frame, t.newRun(m)
-	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
+	if m.imported || f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
 		return to, nil
 	}
 	if to.others, err = t.runsOf(&fresh.Part, 0); err != nil {

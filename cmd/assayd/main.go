@@ -91,6 +91,6 @@ func command() *cobra.Command {
 	root.AddCommand(goldenCommand(load), teachCommand(load), joinCommand(func() (node.Config, error) {
 		return node.LoadToJoin(path, os.Environ(), set)
 	}))
-	root.AddCommand(backupCommand(load), restoreCommand(load))
+	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load))
 	return root
 }

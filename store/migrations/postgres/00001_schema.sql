@@ -298,6 +298,12 @@ CREATE TABLE bucket_images (
 CREATE INDEX bucket_images_result ON bucket_images (result);
 CREATE INDEX bucket_images_queued ON bucket_images (result) WHERE uploaded = 0;
 
+CREATE TABLE imports (
+    id   TEXT COLLATE "C" PRIMARY KEY,
+    name TEXT COLLATE "C" NOT NULL,
+    done BIGINT NOT NULL
+);
+
 CREATE TABLE bucket_cursor (
     one      BIGINT PRIMARY KEY CHECK (one = 1),
     revision BIGINT NOT NULL

@@ -1,0 +1,60 @@
+package inspection
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Imported describes a run that came from another database. The clocks of that database say nothing here, so its
+// frames may have been taken at any time before the import. Only what it proves itself puts it after another run.
+type Imported struct {
+	// Replaces has, for each camera session, the last frame of the runs that its database saw superseded.
+	Replaces []RunSource `json:"replaces,omitempty"`
+	// Decided says that it was the run that decided in its database.
+	Decided bool `json:"decided,omitempty"`
+	// Captured is when its first frame was taken by the camera's clock; zero: not stated.
+	Captured time.Time `json:"captured,omitzero"`
+	// Held says why the run may not pass, and what to do; empty: it may.
+	Held string `json:"held,omitempty"`
+}
+
+func (s RunSource) sameSession(o RunSource) bool {
+	return s.Camera == o.Camera && s.Session == o.Session
+}
+
+// Merge adds what another import says of the run, and reports whether that is news. Held is that of the later import.
+func (im *Imported) Merge(other Imported) (changed bool) {
+	changed = im.Held != other.Held || other.Decided && !im.Decided
+	im.Held, im.Decided, im.Captured = other.Held, im.Decided || other.Decided, cmp.Or(im.Captured, other.Captured)
+	for _, s := range other.Replaces {
+		if i := slices.IndexFunc(im.Replaces, s.sameSession); i < 0 {
+			im.Replaces, changed = append(im.Replaces, s), true
+		} else if im.Replaces[i].Seq < s.Seq {
+			im.Replaces[i].Seq, changed = s.Seq, true
+		}
+	}
+	return changed
+}
+
+// held reports whether an import holds the run. A new image of each view ends that.
+func (o *RunOrder) held() bool {
+	taken, _ := o.Began()
+	return o.Imported != nil && o.Imported.Held != "" && taken == 0
+}
+
+// importedAfter reports whether each frame of old was superseded in p's database, or was numbered before p by its camera.
+func (p *Part) importedAfter(old *Part) bool {
+	mine, theirs := p.Order.Imported, old.Order.Imported
+	if mine == nil || theirs == nil || len(old.Order.Sources) >= maxRunSources || p.Order.NumberedBefore(&old.Order) {
+		return false
+	}
+	later := mine.Replaces
+	afterTimeout := !theirs.Captured.IsZero() && mine.Captured.Sub(theirs.Captured) > old.Until.Sub(old.First)
+	if mine.Decided && (p.RunID != "" && p.RunID != old.RunID || p.RunID == "" && afterTimeout) { // else it may be a double trigger
+		later = slices.Concat(later, p.Order.Sources)
+	}
+	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool {
+		return !slices.ContainsFunc(later, func(k RunSource) bool { return k.sameSession(s) && k.Seq >= s.Seq })
+	})
+}

@@ -1,0 +1,140 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// frame records a result of the source, in no part yet, or merges it into the one that is here.
+func (im *importer) frame(t *tx, theirs *row) (*row, error) {
+	it := &item{Entry: &inspection.Entry{Key: theirs.Frame.Key, Frame: &theirs.Frame, Received: theirs.Received, Image: theirs.Image},
+		id: theirs.ID, imported: true}
+	if hasFile(it.Image) {
+		it.Image.State = inspection.ImagePending
+	}
+	n, err := t.insert(it, it.Frame, it.Image, theirs.Effective, theirs.stub, theirs.Recorded)
+	if err != nil {
+		return nil, err
+	}
+	r := &row{n: n, stub: theirs.stub, imageState: imageState(it.Image), Result: inspection.Result{
+		ID: theirs.ID, Frame: theirs.Frame, Image: it.Image, Effective: theirs.Effective, Received: theirs.Received,
+	}}
+	r.Image.Node = t.w.holder
+	if n != 0 {
+		im.Results++
+		return r, im.evidence(t, r, theirs, true)
+	}
+	im.Known++
+	if r, err = t.find(theirs.ID); err != nil {
+		return nil, err
+	}
+	first := r.stub && !theirs.stub
+	if first {
+		if err := t.fillFrame(r, it, theirs.Recorded); err != nil {
+			return nil, err
+		}
+		r.Image.State, r.Image.XXH128 = it.Image.State, it.Image.XXH128
+	}
+	if came, known := theirs.Image.XXH128, r.Image.XXH128; came != "" && known != "" && came != known {
+		if err := t.conflict(r, came, inspection.Judgement{At: theirs.Received}); err != nil {
+			return nil, err
+		}
+	}
+	return r, im.evidence(t, r, theirs, first)
+}
+
+// evidence adds what a result lacks of the source's. first: it has no judgement of the frame's image yet.
+func (im *importer) evidence(t *tx, r, theirs *row, first bool) (err error) {
+	judgements, dispositions := len(r.Judgements), len(r.Dispositions)
+	places := make([]int, len(theirs.Judgements)) // of their judgements among those here
+	for i, j := range theirs.Judgements {
+		if j.Reason == inspection.ReasonSourceGap && theirs.stub && !r.stub {
+			continue // the frame did arrive, at another node
+		}
+		if !first && j.Role == inspection.RolePrimary {
+			j.Role = inspection.RoleDuplicate
+		}
+		if places[i], err = im.judgement(t, r, j); err != nil {
+			return err
+		}
+	}
+	if err := t.mergeDispositions(r, theirs.Dispositions, places); err != nil {
+		return err
+	}
+	for _, a := range theirs.Announced {
+		if err := t.announce(r, a); err != nil {
+			return err
+		}
+	}
+	// Most results are new, and were inserted with the verdict of their one judgement.
+	asInserted := r.Revision == 0 && len(r.Judgements) == 1
+	if len(r.Dispositions) == dispositions && (asInserted || len(r.Judgements) == judgements) {
+		return nil
+	}
+	return t.refold(r)
+}
+
+// revision returns the number that a recipe's revision has here; -1 where the source did not have that recipe.
+func (im *importer) revision(name string, revision int) int {
+	if here, known := im.revisions[inspection.RecipeRef{Name: name, Revision: revision}]; known || revision == 0 {
+		return here
+	}
+	return -1
+}
+
+// judgement adds a judgement unless the result has it, and returns its place.
+func (im *importer) judgement(t *tx, r *row, j inspection.Judgement) (int, error) {
+	j.Recipe.Revision = im.revision(j.Recipe.Name, j.Recipe.Revision)
+	encoded, err := encodeJudgement(j)
+	if err != nil {
+		return 0, err
+	}
+	for place, known := range r.Judgements {
+		if known.Recipe.Revision = j.Recipe.Revision; encoded.same(known) { // each database numbered the recipe itself
+			return place, nil
+		}
+	}
+	place := len(r.Judgements)
+	r.Judgements = append(r.Judgements, j)
+	return place, t.insertJudgement(r.n, place, r.Received.UnixMicro(), encoded)
+}
+
+// mergeDispositions appends those of another database. No order is known between decisions in two databases, so one that
+// would soften what its author never saw is withdrawn.
+func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places []int) error {
+	own, seen := len(r.Dispositions), map[string]string{} // from their ids to those here
+	unseen := inspection.Standing(r.Dispositions)
+	for _, d := range theirs {
+		if (d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall) && d.Judgement >= 0 && d.Judgement < len(places) {
+			d.Judgement = places[d.Judgement]
+		}
+		id := d.ID
+		d.Of = seen[d.Of]
+		err := t.dispose(r, d)
+		if errors.Is(err, inspection.ErrExists) { // two decisions have one id
+			d.ID = fmt.Sprintf("%.30s-%d", id, d.At.UnixMicro())
+			err = t.dispose(r, d)
+		}
+		if err != nil {
+			return err
+		}
+		seen[id] = d.ID
+		unseen = slices.DeleteFunc(unseen, func(o inspection.Disposition) bool { return o.ID == d.ID })
+	}
+	for _, d := range inspection.Standing(r.Dispositions[own:]) {
+		i := slices.IndexFunc(unseen, d.Softens)
+		if i < 0 {
+			continue
+		}
+		if err := t.dispose(r, inspection.Disposition{
+			ID: fmt.Sprint("import-", len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: "assay", At: d.At,
+			Comment: fmt.Sprintf("decided in another database without knowledge of %s by %s", unseen[i].Kind, unseen[i].Operator),
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
