@@ -32,6 +32,9 @@ type consumer struct {
 	at   store.Consumer
 	back *uint64 // a cursor to go on from, instead of at's
 	sent int64   // taken by the consumer since the start
+
+	failedAt  time.Time // since when the receiver fails under this node's lease; zero: it does not
+	differsAt string    // the lease holder, if its settings are not this node's
 }
 
 // goBack sends again what came after a cursor. It never goes forward: what the consumer has still to hear of is not skipped.
@@ -73,6 +76,9 @@ func (c *consumer) state() store.Consumer {
 }
 
 func (c *consumer) save(ctx context.Context) error {
+	if c.store.LeasesConsumers() {
+		return nil // only a renewal of the lease may, see hold
+	}
 	c.saving.Lock()
 	defer c.saving.Unlock()
 	return c.store.SaveConsumer(ctx, c.state())
@@ -158,6 +164,9 @@ func (c *consumer) move(cursor uint64) {
 // failed notes that a consumer took nothing, and keeps the first time of it.
 func (c *consumer) failed(ctx context.Context, why error) {
 	c.mu.Lock()
+	if c.failedAt.IsZero() {
+		c.failedAt = time.Now()
+	}
 	first := c.at.FailingSince.IsZero()
 	if c.at.LastError = why.Error(); first {
 		c.at.FailingSince = time.Now()
@@ -176,6 +185,7 @@ func (c *consumer) succeeded() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sent++
+	c.failedAt = time.Time{}
 	if !c.at.FailingSince.IsZero() {
 		c.log.Info("a webhook takes parts again", "after", time.Since(c.at.FailingSince).Round(time.Second))
 		c.at.FailingSince, c.at.LastError = time.Time{}, ""

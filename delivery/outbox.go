@@ -21,6 +21,10 @@ type Store interface {
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	Consumer(ctx context.Context, name string) (store.Consumer, error)
 	SaveConsumer(ctx context.Context, c store.Consumer) error
+	LeasesConsumers() bool
+	AcquireConsumer(ctx context.Context, name, settings string, ttl time.Duration) (store.Consumer, store.ConsumerLease, error)
+	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
+	RewindConsumer(ctx context.Context, name string, cursor uint64) error
 	SetAside(ctx context.Context, a store.SetAside) error
 	SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) ([]store.SetAside, error)
 	ClearSetAside(ctx context.Context, a store.SetAside) error
@@ -63,8 +67,11 @@ func New(ctx context.Context, webhooks []Webhook, st Store, log *slog.Logger, re
 func (o *Outbox) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, c := range o.consumers {
-		all.Go(func() { c.run(ctx) })
-		all.Go(func() { c.retrySetAside(ctx) })
+		if o.store.LeasesConsumers() {
+			all.Go(func() { c.contend(ctx) })
+		} else {
+			all.Go(func() { c.notify(ctx) })
+		}
 	}
 	all.Wait()
 	for _, c := range o.consumers {
@@ -79,6 +86,7 @@ const namedInWarning = 3
 // read the status need not be allowed to read parts.
 func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 	for _, c := range o.consumers {
+		warnings = append(warnings, c.settingsWarnings()...)
 		if at := c.state(); !at.FailingSince.IsZero() {
 			warnings = append(warnings, fmt.Sprintf("webhook %s takes nothing since %s: %s: parts wait and nothing is lost, see 'assay deliveries'",
 				c.Name, at.FailingSince.Format(time.RFC3339), at.LastError))
@@ -131,6 +139,9 @@ func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error 
 		cursor, err := o.store.CursorAt(ctx, from)
 		if err != nil {
 			return err
+		}
+		if o.store.LeasesConsumers() {
+			return o.store.RewindConsumer(ctx, name, cursor)
 		}
 		return c.goBack(ctx, cursor)
 	}

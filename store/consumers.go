@@ -56,13 +56,17 @@ func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 // SaveConsumer keeps how far a consumer is.
 func (s *Store) SaveConsumer(ctx context.Context, c Consumer) error {
 	err := s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec("UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4 WHERE name = ?1", c.Name, int64(c.Cursor), micros(c.FailingSince), c.LastError)
-		return err
+		return t.saveConsumer(c)
 	})
 	if err != nil {
 		return fmt.Errorf("store: consumer %s: %w", c.Name, err)
 	}
 	return nil
+}
+
+func (t *tx) saveConsumer(c Consumer) error {
+	_, err := t.exec("UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4 WHERE name = ?1", c.Name, int64(c.Cursor), micros(c.FailingSince), c.LastError)
+	return err
 }
 
 // SetAside keeps what a consumer refused. It replaces what was kept of the same part.

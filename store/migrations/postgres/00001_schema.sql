@@ -251,6 +251,15 @@ CREATE TABLE consumers (
     last_error    TEXT COLLATE "C" NOT NULL
 );
 
+CREATE TABLE consumer_leases (
+    name       TEXT COLLATE "C" PRIMARY KEY,
+    holder     TEXT COLLATE "C" NOT NULL,
+    settings   TEXT COLLATE "C" NOT NULL,
+    backend    TEXT COLLATE "C" NOT NULL,
+    renewals   BIGINT NOT NULL,
+    expires_at BIGINT NOT NULL
+);
+
 CREATE TABLE histories (
     first_revision BIGINT PRIMARY KEY,
     id             TEXT COLLATE "C" NOT NULL
@@ -278,7 +287,7 @@ CREATE TABLE database_file (
     file_id TEXT COLLATE "C" NOT NULL,
     starts  BIGINT  NOT NULL
 );
-INSERT INTO database_file (one, file_id, starts) VALUES (1, '', 0);
+INSERT INTO database_file (one, file_id, starts) VALUES (1, left(md5(random()::text), 12), 0); -- see DatabaseID
 
 CREATE TABLE age_checkpoints (
     node     TEXT COLLATE "C" NOT NULL,
