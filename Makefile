@@ -30,6 +30,7 @@ demo-teach: build ## Teach a model from 20 good pictures of a product and show i
 
 .PHONY: demo-cluster
 demo-cluster: build ## Three nodes share the work of one camera, and one of them is killed (DEMO_SECONDS=5 ends it early)
+	@scripts/setup.sh postgres
 	@bin/assay demo --cluster
 
 .PHONY: demo-mes
@@ -72,6 +73,7 @@ bench: setup ## Measure a node against ONNX Runtime alone (BENCH=P1,P3, BENCH_QU
 
 .PHONY: bench-cluster
 bench-cluster: setup ## Measure how four nodes share their work (BENCH=C1,C2, BENCH_QUICK=1), 10 minutes
+	@scripts/setup.sh postgres
 	@scripts/bench-cluster.sh
 
 .PHONY: bench-peers

@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/store/pgserver"
 )
 
 // Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who gets which frame.
@@ -53,11 +54,25 @@ func clusterNotes() map[string]string {
 // napRate is what a node judges a second whose samples sleep for so long.
 func napRate(nap time.Duration) float64 { return nodeThreads / nap.Seconds() }
 
-// clusterOf starts nodes that know each other, each with its nap.
-func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*child, err error) {
+// clusterOf starts a PostgreSQL and nodes that share it, each with its nap. stop ends them, also after an error.
+func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*child, stop func(), err error) {
 	if s.Unrecorded == "" {
-		return nil, errUnrecorded
+		return nil, func() {}, errUnrecorded
 	}
+	database, err := pgserver.Start(ctx)
+	if err != nil {
+		return nil, func() {}, err
+	}
+	nodes, err = s.startNodes(ctx, database, naps)
+	return nodes, func() {
+		for _, n := range nodes {
+			n.stop()
+		}
+		_ = database.Close()
+	}, err
+}
+
+func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps []time.Duration) (nodes []*child, err error) {
 	dir := filepath.Join(s.Dir, s.id)
 	recipes := filepath.Join(dir, "recipes")
 	if err := os.MkdirAll(recipes, 0o750); err != nil {
@@ -84,7 +99,8 @@ func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*
 			program: s.Unrecorded, dir: filepath.Join(dir, fmt.Sprint(i)), recipes: recipes, models: s.Models, env: []string{"ASSAY_FAILPOINT=sleep:" + nap.String()},
 			more: []string{fmt.Sprintf("node.name=node-%d", i+1), "listen.cluster=" + gossip, "cluster.join=" + join, fmt.Sprint("inference.threads=", nodeThreads), "inference.measure=0"},
 		}
-		c.more = append(c.more, "cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"))
+		c.more = append(c.more, "cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
+			"record.url="+database.URL("postgres"), "record.password_file="+database.PasswordFile())
 		if err := os.MkdirAll(c.dir, 0o750); err != nil {
 			return nodes, err
 		}
@@ -110,20 +126,14 @@ func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*
 	return nodes, nil
 }
 
-func stopAll(nodes []*child) {
-	for _, n := range nodes {
-		n.stop()
-	}
-}
-
 func napOptions() load.Options {
 	return load.Options{Pictures: paintedFrames(128, 3), Margin: time.Millisecond}
 }
 
 // oneDoor: four nodes whose frames all enter at one, beside four times what one judges.
 func oneDoor(ctx context.Context, s *suite) error {
-	nodes, err := s.clusterOf(ctx, nap, nap, nap, nap)
-	defer stopAll(nodes)
+	nodes, stopAll, err := s.clusterOf(ctx, nap, nap, nap, nap)
+	defer stopAll()
 	if err != nil {
 		return err
 	}
@@ -164,8 +174,8 @@ func oneDoor(ctx context.Context, s *suite) error {
 
 // theWay: what it costs that another node judges, beside a gRPC call that carries the same bytes at the same pace.
 func theWay(ctx context.Context, s *suite) error {
-	nodes, err := s.clusterOf(ctx, 10*nap, nap) // whatever enters at the first is judged by the second
-	defer stopAll(nodes)
+	nodes, stopAll, err := s.clusterOf(ctx, 10*nap, nap) // whatever enters at the first is judged by the second
+	defer stopAll()
 	if err != nil {
 		return err
 	}
@@ -317,8 +327,8 @@ func (s *suite) bareCalls(ctx context.Context) (bare func(length time.Duration, 
 // unequal: three nodes of different speed whose frames enter at each in turn, judged where they enter and where it is done first.
 func unequal(ctx context.Context, s *suite) error {
 	naps := []time.Duration{nap, 2 * nap, 4 * nap}
-	nodes, err := s.clusterOf(ctx, naps...)
-	defer stopAll(nodes)
+	nodes, stopAll, err := s.clusterOf(ctx, naps...)
+	defer stopAll()
 	if err != nil {
 		return err
 	}
@@ -389,8 +399,8 @@ func sendInTurn(ctx context.Context, nodes []*child, table load.Schedule, recipe
 
 // slower: one of four nodes becomes four times slower while frames come.
 func slower(ctx context.Context, s *suite) error {
-	nodes, err := s.clusterOf(ctx, nap, nap, nap, nap)
-	defer stopAll(nodes)
+	nodes, stopAll, err := s.clusterOf(ctx, nap, nap, nap, nap)
+	defer stopAll()
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/store/pgserver"
 )
 
 // The demo of a cluster: how many nodes there are, how many boards its camera triggers at once, and how often.
@@ -37,7 +38,12 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	if err := errors.Join(writeDemoRecipe(recipes, source.Series()), shareFrames(filepath.Join(recipes, "demo-board.yaml"))); err != nil {
 		return err
 	}
-	nodes, err := startCluster(ctx, d.dir)
+	database, err := pgserver.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer database.Close()
+	nodes, err := startCluster(ctx, d.dir, database)
 	defer func() {
 		for _, n := range nodes {
 			n.stop()
@@ -47,8 +53,12 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 		return err
 	}
 	a.own(nodes[0].grpc)
-	fmt.Fprintf(a.out, "%d nodes are up and know each other. One camera triggers %d boards at once, %d in all; each node has one thread.\n\n", clusterNodes, boardsAtOnce, d.boards)
-	frames, err := a.demoTriggers(ctx, source, nodes)
+	fmt.Fprintf(a.out, "%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; each node has one thread.\n\n", clusterNodes, boardsAtOnce, d.boards)
+	var frames []inspection.FrameKey
+	yeses, err := a.besideOtherStations(ctx, nodes[1:], func(ctx context.Context) (err error) {
+		frames, err = a.demoTriggers(ctx, source, nodes)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -59,6 +69,7 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	if err := a.printClusterSum(sum, nodes); err != nil {
 		return err
 	}
+	fmt.Fprintf(a.out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n", len(yeses), milliseconds(slices.Max(yeses)))
 	if d.stay != 0 {
 		a.next("Where to look next, while the nodes are up:", messages{
 			{self() + " --addr " + nodes[1].grpc + " cluster", "the nodes, and what each has to do"},
@@ -87,7 +98,7 @@ type childNodes []*childNode
 
 // startCluster starts nodes that name each other, and waits until each can judge and knows the others. Those that were started are returned with
 // an error too.
-func startCluster(ctx context.Context, dir string) (nodes childNodes, err error) {
+func startCluster(ctx context.Context, dir string, database *pgserver.Server) (nodes childNodes, err error) {
 	program, err := beside("assayd")
 	if err != nil {
 		return nil, err
@@ -99,6 +110,7 @@ func startCluster(ctx context.Context, dir string) (nodes childNodes, err error)
 	for i, at := range gossip {
 		n, err := launchNode(program, filepath.Join(dir, clusterNode(i)), "node.name="+clusterNode(i), "recipes.dir="+filepath.Join(dir, "recipes"),
 			"listen.cluster="+at, fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
+			"record.url="+database.URL("postgres"), "record.password_file="+database.PasswordFile(),
 			"cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
 			"inference.threads=1", "inference.measure=0") // they share a machine, and would measure each other
 		if err != nil {
@@ -152,7 +164,7 @@ func retry(ctx context.Context, what string, is func(context.Context) (bool, err
 	}
 }
 
-// demoTriggers sends the boards, kills the node that holds the stream after a third of them, and starts it again. It returns the frames that
+// demoTriggers sends the boards, kills the node that holds the stream after a third of them, and starts it again after two. It returns the frames that
 // the camera sent.
 func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes childNodes) (frames []inspection.FrameKey, err error) {
 	var addrs []string
@@ -168,7 +180,7 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 	if err := rows.header(); err != nil {
 		return nil, err
 	}
-	killAt := source.Len() / boardsAtOnce / 3
+	away := outage{out: a.out, nodes: nodes, killAt: source.Len() / boardsAtOnce / 3}
 	for trigger := 0; ; trigger++ {
 		next := time.After(triggerEvery)
 		shots, err := take(ctx, source, boardsAtOnce)
@@ -185,10 +197,8 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 			}
 			tickets = append(tickets, t)
 		}
-		if trigger == killAt {
-			if err := a.killHolder(ctx, nodes); err != nil {
-				return nil, err
-			}
+		if err := away.at(ctx, trigger); err != nil {
+			return nil, err
 		}
 		by, slowest := map[string]int{}, time.Duration(0)
 		for _, t := range tickets {
@@ -212,17 +222,6 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 			return nil, ctx.Err()
 		}
 	}
-}
-
-// killHolder kills the node that holds the camera's stream, and starts it again.
-func (a *app) killHolder(ctx context.Context, nodes childNodes) error {
-	killed, err := nodes.holder(ctx)
-	if err != nil {
-		return err
-	}
-	nodes[killed].kill()
-	fmt.Fprintf(a.out, "%s holds the camera's stream and has not answered yet: SIGKILL. It is started again.\n", clusterNode(killed))
-	return nodes[killed].again()
 }
 
 // take draws the next n boards, fewer at the end.
@@ -261,7 +260,7 @@ func (nodes childNodes) holder(ctx context.Context) (int, error) {
 	return 0, errors.New("no node has the camera's stream")
 }
 
-// settled waits until the node that was killed is back and each frame is listed by one node, and sums up. What is not so after a while is
+// settled waits until the node that was killed is back and each frame is listed once, and sums up. What is not so after a while is
 // told as it is.
 func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKey) (sum clusterSum, err error) {
 	for _, n := range nodes {
@@ -271,7 +270,7 @@ func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKe
 	}
 	waiting, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	_ = retry(waiting, "each frame is listed by one node, and shown by all", func(ctx context.Context) (bool, error) {
+	_ = retry(waiting, "each frame is listed once, and shown by all", func(ctx context.Context) (bool, error) {
 		sum, err = nodes.sum(ctx, frames)
 		return sum.twice == 0 && sum.lost == 0 && sum.same, err
 	})
@@ -283,20 +282,15 @@ func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (
 	sum := newClusterSum()
 	var shown [][]string
 	for i, n := range nodes {
-		own, err := n.results(ctx, frames[0].Session, true)
-		if err != nil {
-			return sum, fmt.Errorf("list the results of %s: %w", clusterNode(i), err)
-		}
-		for _, r := range own {
-			sum.add(clusterNode(i), proto.ToResult(r))
-		}
-		all, err := n.results(ctx, frames[0].Session, false)
+		all, err := n.results(ctx, frames[0].Session)
 		if err != nil {
 			return sum, fmt.Errorf("ask %s for the results of all: %w", clusterNode(i), err)
 		}
 		var ids []string
 		for _, r := range all {
-			ids = append(ids, r.GetId())
+			if ids = append(ids, r.GetId()); i == 0 {
+				sum.add(r.GetNode(), proto.ToResult(r))
+			}
 		}
 		shown = append(shown, ids)
 	}
@@ -305,8 +299,8 @@ func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (
 	return sum, nil
 }
 
-// results lists what a node, or all of them by its word, recorded of a camera's session.
-func (n *childNode) results(ctx context.Context, session string, thisNode bool) (all []*assayv1.Result, err error) {
+// results lists what a node shows of a camera's session.
+func (n *childNode) results(ctx context.Context, session string) (all []*assayv1.Result, err error) {
 	conn, err := n.dial()
 	if err != nil {
 		return nil, err
@@ -327,7 +321,7 @@ func (n *childNode) results(ctx context.Context, session string, thisNode bool) 
 
 // clusterSum is what became of the frames of one camera.
 type clusterSum struct {
-	listed         map[inspection.FrameKey]int // by how many nodes
+	listed         map[inspection.FrameKey]int // how often
 	took, judged   map[string]int              // frames, by node
 	frames         int
 	lost, twice    int
@@ -339,7 +333,7 @@ func newClusterSum() clusterSum {
 	return clusterSum{listed: map[inspection.FrameKey]int{}, took: map[string]int{}, judged: map[string]int{}}
 }
 
-// add counts a result that a node lists.
+// add counts a result that a node recorded.
 func (s *clusterSum) add(node string, r inspection.Result) {
 	s.listed[r.Frame.Key]++
 	s.took[node]++

@@ -12,7 +12,7 @@ func TestTheDemoOfAClusterLosesNoFrame(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("exit status %d, want 0:\n%s\n%s", status, out, errs)
 	}
-	contains(t, out, "SIGKILL", "Of 24 frames", "the same 24 results on each node", "lost 0  twice 0  PASS without a model 0")
+	contains(t, out, "SIGKILL", "slowest yes", "Of 24 frames", "the same 24 results on each node", "lost 0  twice 0  PASS without a model 0")
 }
 
 func TestAClusterIsNotWellWhereAFrameIsLostTwiceOrUnjudged(t *testing.T) {

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// How often the other stations of the cluster demo ask the interlock, and measure a board.
+const (
+	askEvery     = 50 * time.Millisecond
+	measureEvery = 4 * time.Second
+)
+
+// otherStation has its camera at a node that is not killed. It measures good boards, and asks for the last one all the time.
+type otherStation struct {
+	name   string
+	source *synthetic.Source
+	stream *camera.Stream
+	parts  assayv1.PartServiceClient
+	serial atomic.Pointer[string]
+	yeses  []time.Duration // each from the first question until the yes
+}
+
+// besideOtherStations calls run while a station works at each of the nodes, and returns how long each of their yeses took.
+func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run func(context.Context) error) (yeses []time.Duration, err error) {
+	if len(nodes) == 0 {
+		return nil, run(ctx)
+	}
+	s := &otherStation{name: fmt.Sprint("other-", len(nodes))}
+	good := synthetic.DefaultSource(synthetic.SetDemo, 100_000)
+	good.Series.Schedule = []synthetic.Flaws{{}}
+	if s.source, err = synthetic.NewSource(good); err != nil {
+		return nil, err
+	}
+	defer s.source.Close()
+	conn, err := nodes[0].dial()
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	s.parts = assayv1.NewPartServiceClient(conn)
+	flags := cameraFlags{nodes: []string{nodes[0].grpc}, line: "demo", station: s.name, camera: "cam-1", recipe: "demo-board", patience: demoPatience}
+	if s.stream, err = a.open(ctx, flags, nil); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, closeStream(ctx, s.stream, demoPatience)) }()
+	if err := s.measure(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.ask(ctx); err != nil {
+		return nil, err
+	}
+	done := make(chan struct{})
+	var work sync.WaitGroup
+	var asked, measured error
+	work.Go(func() { asked = repeatUntil(ctx, done, askEvery, s.ask) })
+	work.Go(func() { measured = repeatUntil(ctx, done, measureEvery, s.measure) })
+	yeses, err = a.besideOtherStations(ctx, nodes[1:], run)
+	close(done)
+	work.Wait()
+	return append(yeses, s.yeses...), cmp.Or(err, asked, measured)
+}
+
+func repeatUntil(ctx context.Context, done <-chan struct{}, pause time.Duration, do func(context.Context) error) error {
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-time.After(pause):
+		}
+		if err := do(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// measure sends boards until one is PASS: the model may make a false call.
+func (s *otherStation) measure(ctx context.Context) error {
+	const tries = 10
+	for range tries {
+		shot, err := s.source.Next(ctx)
+		if err != nil {
+			return err
+		}
+		shot.Frame.Budget = demoPatience
+		t, err := s.stream.Send(ctx, shot.Frame)
+		shot.Frame.Image.Data.Release()
+		if err != nil {
+			return err
+		}
+		o, err := t.Settled(ctx)
+		if err != nil {
+			return err
+		}
+		if o.Verdict == inspection.Pass {
+			s.serial.Store(&o.Frame.Serial)
+			return nil
+		}
+	}
+	return &notWell{fmt.Sprintf("none of %d good boards passed at station %s", tries, s.name)}
+}
+
+// ask waits for a yes. Refusals count as time, so a slow machine shows in the figure and does not fail the demo.
+func (s *otherStation) ask(ctx context.Context) error {
+	began, req := time.Now(), &assayv1.MayPassRequest{Line: "demo", Station: s.name, Serial: *s.serial.Load()}
+	err := retry(ctx, "a good part may leave station "+s.name, func(ctx context.Context) (bool, error) {
+		resp, err := s.parts.MayPass(ctx, req)
+		if err == nil && !resp.GetYes() {
+			err = errors.New(resp.GetWhy())
+		}
+		return resp.GetYes(), err
+	})
+	s.yeses = append(s.yeses, time.Since(began))
+	return err
+}
+
+// outage kills the node that holds the camera's stream at one trigger, and starts it again as many triggers later.
+type outage struct {
+	out            io.Writer
+	nodes          childNodes
+	killAt, killed int
+}
+
+func (o *outage) at(ctx context.Context, trigger int) (err error) {
+	if trigger == o.killAt {
+		if o.killed, err = o.nodes.holder(ctx); err != nil {
+			return err
+		}
+		o.nodes[o.killed].kill()
+		fmt.Fprintf(o.out, "%s holds the camera's stream and has not answered yet: SIGKILL.\n", clusterNode(o.killed))
+	}
+	if trigger != 2*o.killAt {
+		return nil
+	}
+	fmt.Fprintf(o.out, "%s is started again.\n", clusterNode(o.killed))
+	return o.nodes[o.killed].again()
+}
