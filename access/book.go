@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -68,8 +67,9 @@ func (b *Book) Close() error {
 func (b *Book) Acts() []inspection.Act { return append(b.all(), b.people.all()...) }
 
 // Learn puts acts of other nodes in force where they supersede those that are known here.
-func (b *Book) Learn(ctx context.Context, acts []inspection.Act) error {
-	return errors.Join(b.learn(ctx, acts), b.people.learn(ctx, acts))
+func (b *Book) Learn(acts []inspection.Act) {
+	b.learn(acts)
+	b.people.learn(acts)
 }
 
 // enter puts an act on a key in force. What was granted by an older one ends.

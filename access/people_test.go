@@ -189,9 +189,7 @@ func TestAccountsAreLearned(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := create(t, here, top, time.Time{})
-	if err := there.Learn(t.Context(), here.Acts()); err != nil {
-		t.Fatal(err)
-	}
+	there.Learn(here.Acts())
 	if _, _, err := there.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("an account of another node: got %v", err)
 	}
@@ -202,9 +200,7 @@ func TestAccountsAreLearned(t *testing.T) {
 	if err := here.Revoke(t.Context(), "root", "top"); err != nil {
 		t.Fatal(err)
 	}
-	if err := there.Learn(t.Context(), here.Acts()); err != nil {
-		t.Fatal(err)
-	}
+	there.Learn(here.Acts())
 	_ = ended(valid, t)
 	if len(inspection.NewerActs(here.Acts(), there.Acts()))+len(inspection.NewerActs(there.Acts(), here.Acts())) > 0 {
 		t.Error("two nodes that know the same have another digest")
@@ -224,5 +220,25 @@ func TestInvitationIsUsedOnce(t *testing.T) {
 	}
 	if _, _, err := b.Identify(key); !errors.Is(err, inspection.ErrUnauthenticated) {
 		t.Errorf("after it was used: got %v, want ErrUnauthenticated", err)
+	}
+}
+
+func TestADecisionDoesNotReplaceOneThatItsNodeHasNotSeen(t *testing.T) {
+	shared, anna := &acts{}, access.Principal{Name: "anna", Role: access.Viewer}
+	var books [2]*access.Book
+	for i := range books {
+		b, err := access.Open(t.Context(), shared, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = b.Close() })
+		books[i] = b
+	}
+	key := create(t, books[0], anna, time.Time{})
+	if _, err := books[1].Create(t.Context(), "admin", anna, time.Time{}); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("got %v, want ErrRefused", err)
+	}
+	if _, _, err := books[1].Identify(key); err != nil {
+		t.Errorf("the first key: got %v, want it to hold", err)
 	}
 }

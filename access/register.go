@@ -54,36 +54,38 @@ func (r *register) decide(ctx context.Context, by, name string, what any) error 
 	if err != nil {
 		return fmt.Errorf("write %s %s: %w", r.kind, name, err)
 	}
+	stored, err := r.ledger.Acts(ctx)
+	if err != nil {
+		return fmt.Errorf("read %s %s: %w", r.kind, name, err)
+	}
 	r.mu.Lock()
 	count := r.acts[name].Count + 1
+	stale := slices.ContainsFunc(stored, func(a inspection.Act) bool { return a.Name == name && r.isNews(a) })
 	r.mu.Unlock()
+	if stale { // a decision made without knowledge of another node's must not replace it
+		r.take(stored)
+		return r.conflict(name)
+	}
 	kept, err := r.ledger.RecordActs(ctx, inspection.Act{Kind: r.kind, Name: name, Count: count, By: by, At: now(), Body: body})
 	if err != nil {
 		return fmt.Errorf("record %s %s: %w", r.kind, name, err)
 	}
 	if len(kept) == 0 {
-		return fmt.Errorf("%w: somebody else changed %s %s at the same time: look how it is now", inspection.ErrRefused, r.kind, name)
+		return r.conflict(name)
 	}
 	r.take(kept)
 	return nil
 }
 
-// learn records what other nodes know, and puts in force what is news.
-func (r *register) learn(ctx context.Context, acts []inspection.Act) error {
+func (r *register) conflict(name string) error {
+	return fmt.Errorf("%w: somebody else changed %s %s at the same time: look how it is now", inspection.ErrRefused, r.kind, name)
+}
+
+// learn puts acts in force that other nodes recorded.
+func (r *register) learn(acts []inspection.Act) {
 	r.deciding.Lock()
 	defer r.deciding.Unlock()
-	r.mu.Lock()
-	news := slices.DeleteFunc(slices.Clone(acts), func(a inspection.Act) bool { return !r.isNews(a) })
-	r.mu.Unlock()
-	if len(news) == 0 {
-		return nil
-	}
-	kept, err := r.ledger.RecordActs(ctx, news...)
-	if err != nil {
-		return fmt.Errorf("record what another node knows of each %s: %w", r.kind, err)
-	}
-	r.take(kept)
-	return nil
+	r.take(acts)
 }
 
 // now is a time as it is kept.

@@ -279,32 +279,57 @@ type homeward struct {
 	done  chan struct{} // closed when it has ended
 }
 
-// homeward tries home every HomeRetry while l leads elsewhere.
+// How often a stream looks whether its node still records, and how often it then tries the others.
+const (
+	recordingCheck = 100 * time.Millisecond
+	leaveRetry     = time.Second
+)
+
+// homeward tries home every HomeRetry while l leads elsewhere, and all other nodes while l's cannot record.
 func (s *Stream) homeward(l *link) homeward {
 	h := homeward{found: make(chan *link, 1), done: make(chan struct{})}
 	ctx, stop := context.WithCancel(s.ctx)
 	h.stop = stop
-	if s.cfg.HomeRetry == 0 || l.addr == s.cfg.Addrs[0] {
-		close(h.done)
-		return h
+	homeDue := func() <-chan time.Time {
+		if s.cfg.HomeRetry == 0 || l.addr == s.cfg.Addrs[0] {
+			return nil
+		}
+		return time.After(s.cfg.HomeRetry/2 + rand.N(s.cfg.HomeRetry/2+1))
 	}
-	found := h.found
 	go func() {
 		defer close(h.done)
-		for {
-			if !pause(ctx, s.cfg.HomeRetry/2+rand.N(s.cfg.HomeRetry/2+1)) {
+		var next *link
+		for home, check := homeDue(), time.After(0); next == nil; {
+			select {
+			case <-ctx.Done():
 				return
-			}
-			next, err := s.dial(ctx, s.cfg.Addrs[0])
-			if err == nil && s.warm(next) { // no wait ends here: a node that works is not left for one that would fall back
-				found <- next
-				return
-			} else if err == nil {
-				next.close(inspection.ErrNotReady)
+			case <-home:
+				next, home = s.firstHealthy(ctx, s.cfg.Addrs[:1]), homeDue()
+			case <-check:
+				if check = time.After(recordingCheck); l.cannotRecord.Load() {
+					others := slices.DeleteFunc(s.addresses(), func(addr string) bool { return addr == l.addr })
+					next, check = s.firstHealthy(ctx, others), time.After(leaveRetry)
+				}
 			}
 		}
+		h.found <- next
 	}()
 	return h
+}
+
+// firstHealthy returns a link to a node that will judge and record, or nil: no node is left for one that would fall back.
+func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
+	for _, addr := range addrs {
+		l, err := s.dial(ctx, addr)
+		if err != nil {
+			continue
+		}
+		if s.warm(l) && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseAway() {
+			return l
+		}
+		l.close(inspection.ErrNotReady)
+	}
+	return nil
 }
 
 // late returns a link that was found in the moment in which the old one ended.

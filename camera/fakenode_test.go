@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +34,8 @@ type fakeNode struct {
 	cold    func() bool                                 // the recipe's model is not warm yet; nil: it is
 	deaf    bool                                        // acknowledges no announcement and no drop
 	alive   time.Duration                               // promised time between signs of life, of which none comes; 0: no promise
+
+	full, away atomic.Bool // what its Welcome says of the disk and the database
 
 	mu        sync.Mutex
 	hellos    []*assayv1.Hello
@@ -138,6 +141,7 @@ func (n *fakeNode) take(c *call, msg *assayv1.InspectRequest, image string) erro
 		w := &assayv1.Welcome{
 			Node: n.addr, MaxMessageBytes: n.limit, Credits: n.credits, Peers: n.peers, AliveEvery: proto.FromDuration(n.alive), Recipes: []*assayv1.RecipeTerms{terms},
 		}
+		w.CannotRecord, w.DatabaseAway = n.full.Load(), n.away.Load()
 		if m.Hello.GetRecipe() == "" {
 			w.Assigned = &assayv1.Assigned{Recipe: terms}
 		}

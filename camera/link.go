@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -28,6 +29,8 @@ type link struct {
 	welcome *assayv1.Welcome
 	work    sync.WaitGroup // its reader and writer
 	ended   chan error     // the reader's last word
+
+	cannotRecord atomic.Bool // by the node's last Welcome
 
 	// Guarded by the Stream's mu.
 	credits  int
@@ -88,6 +91,7 @@ func (l *link) greet(began time.Time, hello *assayv1.Hello) error {
 		return fmt.Errorf("the node's first message is %T and not a welcome", resp.GetMessage())
 	}
 	l.welcome = resp.GetWelcome()
+	l.cannotRecord.Store(l.welcome.GetCannotRecord())
 	return nil
 }
 
@@ -246,6 +250,7 @@ func (s *Stream) heard(l *link, resp *assayv1.InspectResponse) {
 	case *assayv1.InspectResponse_Assigned:
 		s.assign(m.Assigned)
 	case *assayv1.InspectResponse_Welcome:
+		l.cannotRecord.Store(m.Welcome.GetCannotRecord())
 		s.learn(m.Welcome)
 	}
 	s.ring()

@@ -64,7 +64,7 @@ func (t Transport) dial(to Member) (peer, error) {
 func (c connection) judge(ctx context.Context, job inspection.Job, reserve time.Duration, ask bool) (r reply, err error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	call, err := assayv1.NewPeerServiceClient(c).Judge(ctx)
+	call, err := assayv1.NewPeerServiceClient(c).Judge(proto.WithProtocol(ctx, inspection.Protocol))
 	if err != nil {
 		return r, err
 	}
@@ -93,7 +93,7 @@ func (c connection) judge(ctx context.Context, job inspection.Job, reserve time.
 	return r, err
 }
 
-// homely gives a judgement this node's references: revisions are counted by each store, digests are the same everywhere.
+// homely gives a judgement this node's references: one digest may have several revisions.
 func homely(j inspection.Judgement, job inspection.Job) (inspection.Judgement, error) {
 	if j.Recipe.Digest != job.Recipe.Digest || j.Model.Digest != job.Model.Digest {
 		return inspection.Judgement{}, fmt.Errorf("judged by recipe %.12s… and model %.12s…, asked for %.12s… and %.12s…", j.Recipe.Digest, j.Model.Digest, job.Recipe.Digest, job.Model.Digest)

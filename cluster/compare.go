@@ -122,3 +122,21 @@ func groups(by map[string][]string) string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+// Lacking names the other nodes that judge by a model and do not have this version of it. Who does not answer is not named.
+func (p *Peers) Lacking(ctx context.Context, ref inspection.ModelRef) (nodes []string) {
+	judged := p.Judged(ctx)
+	ctx, end := context.WithTimeout(ctx, recipesTimeout)
+	defer end()
+	for _, o := range p.alive() {
+		conn, err := p.conns.to(o)
+		if err != nil || !slices.ContainsFunc(judged[o.Name], func(j Judged) bool { return j.Model.Name == ref.Name }) {
+			continue
+		}
+		resp, err := assayv1.NewModelServiceClient(conn).ListModels(ctx, &assayv1.ListModelsRequest{})
+		if err == nil && !slices.ContainsFunc(resp.GetModels(), func(m *assayv1.Model) bool { return proto.ToModelRef(m.GetRef()) == ref }) {
+			nodes = append(nodes, o.Name)
+		}
+	}
+	return nodes
+}

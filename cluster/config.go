@@ -14,6 +14,7 @@ type Config struct {
 	Name      string        // node.name; required
 	ID        string        // ULID of this start; required. Of two starts of one node the one with the higher ID counts
 	Store     string        // ID of its store; required
+	Database  string        // ID of the shared database; empty: not known
 	Version   string        // of the program
 	Listen    string        // host:port for gossip, UDP and TCP; port 0 takes a free one
 	Advertise string        // host or host:port under which others reach this node; empty: what Listen says, or the machine's private address

@@ -1,16 +1,20 @@
 package cluster
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Member is another node, as gossip knows it.
 type Member struct {
-	Name     string // node.name, the same after a restart
-	ID       string // ULID of this start: two Members with one ID are the same process
-	Store    string // ID of its store: two starts of one node have the same
-	GRPC     string // host:port for peers and cameras
-	HTTP     string // host:port for people and their browsers
-	Version  string // of its program
-	Protocol int
+	Name     string    // node.name, the same after a restart
+	ID       string    // ULID of this start: two Members with one ID are the same process
+	Store    string    // ID of its store: two starts of one node have the same
+	GRPC     string    // host:port for peers and cameras
+	HTTP     string    // host:port for people and their browsers
+	Version  string    // of its program
+	Protocol int       // see inspection.Protocol
+	Database string    // ID of its shared database; empty: not known
 	Verified bool      // the server at GRPC proved that it is this node. Everything else here is only what gossip claims
 	Draining bool      // it is about to stop: it answers what it has, and wants nothing new
 	Ready    Ready     // which frames it can judge
@@ -22,3 +26,15 @@ type Member struct {
 type endpoint struct{ name, address string }
 
 func (m Member) endpoint() endpoint { return endpoint{m.Name, m.GRPC} }
+
+// mismatch says why m cannot work with o, and what to do; empty: it can. Program versions may differ.
+func (m Member) mismatch(o Member) string {
+	switch {
+	case o.Protocol != m.Protocol:
+		return fmt.Sprintf("node %q (version %q) has protocol %d and this one %d, so they do not work together: upgrade the older one",
+			o.Name, o.Version, o.Protocol, m.Protocol)
+	case o.Database != m.Database && o.Database != "" && m.Database != "":
+		return fmt.Sprintf("node %q records in another database than this one, so they do not work together: give all nodes the same record.url", o.Name)
+	}
+	return ""
+}

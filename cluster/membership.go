@@ -50,7 +50,7 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 	if cfg.Pace == 0 {
 		cfg.Pace = time.Second
 	}
-	self := Member{Name: cfg.Name, ID: cfg.ID, Store: cfg.Store, Version: cfg.Version, Protocol: inspection.Protocol}
+	self := Member{Name: cfg.Name, ID: cfg.ID, Store: cfg.Store, Version: cfg.Version, Protocol: inspection.Protocol, Database: cfg.Database}
 	m := &Membership{
 		cfg: cfg, log: log, roster: newRoster(self), lines: &lines{log: log}, stop: func() {}, self: self, apart: map[string]apart{},
 	}

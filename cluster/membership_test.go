@@ -288,3 +288,19 @@ func TestParseKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestVersionsMixButProtocolsAndDatabasesDoNot(t *testing.T) {
+	first := config("a", "1")
+	first.Database = "plant"
+	a := joined(t, first)
+	newer, elsewhere := config("b", "2", a.Addr()), config("c", "3", a.Addr())
+	newer.Version, newer.Database, elsewhere.Database = "9.0.0", "plant", "trial"
+	joined(t, newer)
+	joined(t, elsewhere)
+	joined(t, config("d", "4", a.Addr())).say(func(m *Member) { m.Protocol = 99 })
+	until(t, a, "b is a member, c and d are named", func(members []Member) bool {
+		w := a.Rejected()
+		return names("b")(members) && len(w) == 2 && strings.Contains(w[0], `"c" records in another database`) &&
+			strings.Contains(w[1], `"d" (version "1.2.3") has protocol 99`)
+	})
+}

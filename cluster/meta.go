@@ -20,6 +20,7 @@ func gossipName(name, id string) string { return name + "/" + id }
 func encodeMeta(m Member) ([]byte, error) {
 	b, err := pb.Marshal(&assayv1.MemberMeta{
 		Store: m.Store, Grpc: m.GRPC, Http: m.HTTP, Version: m.Version, Protocol: uint32(m.Protocol), Draining: m.Draining, Ready: m.Ready[:],
+		Database: m.Database,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("write what gossip says of this node: %w", err)
@@ -40,7 +41,7 @@ func decodeMember(name string, meta []byte) (Member, bool) {
 	}
 	got := Member{
 		Name: name[:cut], ID: name[cut+1:], Store: m.GetStore(), GRPC: m.GetGrpc(), HTTP: m.GetHttp(),
-		Version: m.GetVersion(), Protocol: int(m.GetProtocol()), Draining: m.GetDraining(),
+		Version: m.GetVersion(), Protocol: int(m.GetProtocol()), Draining: m.GetDraining(), Database: m.GetDatabase(),
 	}
 	if len(m.GetReady()) == readyBytes { // a filter of another size cannot be read: it has nothing that we know of
 		got.Ready = Ready(m.GetReady())

@@ -12,7 +12,7 @@ import (
 
 // roster holds who is alive. It does no I/O and waits for nobody: memberlist calls it while it holds its own locks.
 type roster struct {
-	self Member // its Name, ID and Store alone
+	self Member // as at its start
 
 	list atomic.Pointer[[]Member] // what Members returns; never changed, but replaced
 
@@ -82,7 +82,7 @@ func (r *roster) publish(ring bool) {
 	}
 	list := make([]Member, 0, len(r.alive))
 	for _, m := range r.alive {
-		if m.GRPC != "" && latest[[2]string{m.Name, m.Store}] == m.ID {
+		if m.GRPC != "" && r.self.mismatch(m.Member) == "" && latest[[2]string{m.Name, m.Store}] == m.ID {
 			list = append(list, m.Member)
 		}
 	}

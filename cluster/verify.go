@@ -71,11 +71,14 @@ func (r *roster) setVerified(o Member, rejected error) (first bool) {
 	return first
 }
 
-// Rejected returns a warning for each member that failed to prove that it is a node.
+// Rejected returns a warning for each member that failed to prove that it is a node, or has another protocol or database.
 func (m *Membership) Rejected() (warnings []string) {
 	m.roster.mu.Lock()
 	defer m.roster.mu.Unlock()
 	for _, o := range m.roster.alive {
+		if why := m.roster.self.mismatch(o.Member); why != "" {
+			warnings = append(warnings, why)
+		}
 		if o.rejected != nil {
 			warnings = append(warnings, fmt.Sprintf("member %q at %q does not prove that it is a node: %v: "+
 				"if it is yours, give it a certificate for its node.name (docs/security.md, Nodes); if not, stop it and set a new cluster.key_file",

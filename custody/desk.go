@@ -281,3 +281,11 @@ func (d *Desk) Close(ctx context.Context) error {
 	d.log.Error("the desk was stopped before it was drained; cameras will send again what was not recorded")
 	return fmt.Errorf("drain the desk: %w", context.Cause(ctx))
 }
+
+// DiskRefused reports when the disk last refused a commit, unless one has succeeded since.
+func (d *Desk) DiskRefused() (at time.Time, refused bool) {
+	if at := d.writer.diskRefused.Load(); at != nil {
+		return *at, true
+	}
+	return time.Time{}, false
+}

@@ -325,6 +325,9 @@ func TestDiskFullAndBack(t *testing.T) {
 		if err := b.Announce(t.Context(), job.Frame.Key, inspection.Announcement{Verdict: inspection.Fail}, false); !errors.Is(err, inspection.ErrDiskFull) {
 			t.Errorf("Announce: %v, want ErrDiskFull", err)
 		}
+		if _, refused := b.DiskRefused(); !refused {
+			t.Error("the desk does not say that the disk refused")
+		}
 		mu.Lock()
 		full = false
 		mu.Unlock()

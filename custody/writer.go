@@ -38,6 +38,8 @@ type writer struct {
 	log     *slog.Logger
 	m       *metrics
 
+	diskRefused atomic.Pointer[time.Time] // when the disk refused a commit; nil: one has succeeded since
+
 	queue chan *write
 	gone  chan struct{}
 
@@ -189,9 +191,13 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 	w.began = began
 	err := inspection.Guard(func() error { return w.store.Commit(ctx, entries) }) // the store rolls back
 	if err != nil {
+		if errors.Is(err, inspection.ErrDiskFull) {
+			w.diskRefused.Store(new(time.Now()))
+		}
 		w.m.commitErrors.Inc()
 		return fmt.Errorf("commit: %w", err)
 	}
+	w.diskRefused.Store(nil)
 	w.m.commitTime.Observe(time.Since(began).Seconds())
 	w.m.commitGroup.Observe(float64(len(entries)))
 	return nil

@@ -39,6 +39,11 @@ type Activation struct {
 	Reason     string    `json:"reason"`
 }
 
+// Same reports whether two records are of one activation.
+func (a Activation) Same(b Activation) bool {
+	return a.Model == b.Model && a.To == b.To && a.Digest == b.Digest && a.At.Equal(b.At)
+}
+
 // record is the list of all activations, one JSON object a line of a file that only grows. It belongs to Repository.mu; nil
 // is one without entries.
 type record struct {

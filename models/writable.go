@@ -107,6 +107,30 @@ func (r *Repository) Activate(a Activation) (done Activation, changed bool, err 
 	return a, true, nil
 }
 
+// Adopt records one model's activations from elsewhere, the oldest first, and makes the last one hold. If its version is
+// not here, none is active until it is pushed. The error wraps inspection.ErrRefused or ErrDiskFull.
+func (r *Repository) Adopt(history []Activation) error {
+	if r.writable == nil {
+		return errReadOnly
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	own := r.writable.record
+	for i, a := range history {
+		last, _ := own.last(a.Model)
+		if last.Same(a) || i < len(history)-1 && slices.ContainsFunc(own.list, a.Same) {
+			continue
+		}
+		if err := own.add(a); err != nil {
+			return err
+		}
+		next := r.now.Load().clone()
+		next.resettle(a.Model, r.roots, own)
+		r.now.Store(next)
+	}
+	return nil
+}
+
 // Before returns the version of a model that was active before the present one. The error wraps inspection.ErrUnknownModel,
 // or ErrRefused where none was, or where other files have come to lie under its number.
 func (r *Repository) Before(name string) (string, error) {

@@ -47,6 +47,8 @@ type catalog struct {
 	folder *recipe.Folder // nil: no directory of recipes is configured
 	linger time.Duration
 	log    *slog.Logger
+	// publish records an activation, as models.Repository.Activate does.
+	publish func(context.Context, models.Activation) (models.Activation, bool, error)
 
 	retiring  sync.WaitGroup // replaced revisions that linger
 	entered   chan struct{}  // closed when the recipes of the start are known, or run has ended
@@ -88,6 +90,7 @@ func newCatalog(engine preparer, repo *models.Repository, st *store.Store, dir s
 		engine: engine, models: repo, store: st, linger: linger, log: log, entered: make(chan struct{}), changed: make(chan struct{}),
 		switching: make(chan struct{}, 1), ending: make(chan struct{}),
 		inForce: map[string]*ruling{}, lost: map[string]error{},
+		publish: func(_ context.Context, a models.Activation) (models.Activation, bool, error) { return repo.Activate(a) },
 	}
 	if dir == "" {
 		return c, nil

@@ -315,3 +315,34 @@ func TestClusterConfiguration(t *testing.T) {
 		t.Errorf("a file without a key: got %v", err)
 	}
 }
+
+// DHCP, or another network card. The old address stays in the other node's cluster.join.
+func TestANodeRejoinsUnderAnotherAddress(t *testing.T) {
+	seed, old := freeAddress(t), strings.Replace(freeAddress(t), "127.0.0.1", "127.0.0.2", 1)
+	a := nodetest.Start(t, func(c *node.Config) {
+		inCluster(t, "a", old)(c)
+		c.Listen.Cluster = seed
+	})
+	b := open(t, func(c *node.Config) {
+		inCluster(t, "b", seed)(c)
+		c.Listen.Cluster, c.Listen.GRPC = old, "127.0.0.2:0"
+	})
+	waitMembers(t, a, "b")
+	good, cam := b.board(b.good(), inspection.FormatPNG), b.camera("cam-1", nil)
+	good.Serial = "SN-1"
+	b.judge(cam, good)
+	noError(t, cam.Close(b.ctx()))
+	b.Restart(func(c *node.Config) { c.Listen.Cluster, c.Listen.GRPC = "127.0.0.3:0", "127.0.0.3:0" })
+	waitMembers(t, b.Node, "a")
+	nodetest.Until(t, "b is back, and its good part passes at both nodes", func() error {
+		if got := members(t, a); len(got) != 2 || got[1].GetGrpc() != b.GRPCAddr() {
+			return fmt.Errorf("the members are %v", got)
+		}
+		for _, n := range []*nodetest.Node{a, b.Node} {
+			if status, _, body := n.Get("/v1/interlock?line=line-1&station=aoi&serial=SN-1", nil); status != http.StatusOK {
+				return fmt.Errorf("%d %s", status, body)
+			}
+		}
+		return nil
+	})
+}

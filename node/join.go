@@ -14,27 +14,33 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// Joined are the settings of a node that has joined.
+type Joined struct {
+	ClusterConfig
+	Record RecordConfig // zero where the node's configuration names the database already
+}
+
 // Join gets what a node of a cluster needs from one that invited this one, puts it in the data directory, and returns the settings that
 // are to be added to the configuration. The node must not have run on a network yet: it would have a CA of its own.
-func Join(ctx context.Context, cfg Config, invitation string) (ClusterConfig, error) {
+func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 	dir := cfg.Node.DataDir
 	ca, keys := filepath.Join(dir, "certs", "ca.pem"), filepath.Join(dir, "cluster.key")
 	if _, err := os.Stat(ca); !errors.Is(err, fs.ErrNotExist) { // looked at first, because an invitation can be used once
-		return ClusterConfig{}, fmt.Errorf("%w: %s is there: this node has joined already, or has made credentials by a CA of its own: start it, or remove the folder certs to give them up, and join by a new invitation", inspection.ErrRefused, ca)
+		return Joined{}, fmt.Errorf("%w: %s is there: this node has joined already, or has made credentials by a CA of its own: start it, or remove the folder certs to give them up, and join by a new invitation", inspection.ErrRefused, ca)
 	}
 	c, err := proto.ReadCredential(invitation)
 	if err != nil {
-		return ClusterConfig{}, err
+		return Joined{}, err
 	}
 	options, err := c.DialOptions()
 	if err != nil {
-		return ClusterConfig{}, err
+		return Joined{}, err
 	}
 	var resp *assayv1.JoinClusterResponse
 	for _, address := range c.Addresses {
 		conn, derr := proto.Connect(address, options...)
 		if derr != nil {
-			return ClusterConfig{}, derr
+			return Joined{}, derr
 		}
 		resp, err = assayv1.NewAccessServiceClient(conn).JoinCluster(ctx, &assayv1.JoinClusterRequest{})
 		_ = conn.Close()
@@ -44,22 +50,41 @@ func Join(ctx context.Context, cfg Config, invitation string) (ClusterConfig, er
 		err = fmt.Errorf("join the cluster by %s: %w", address, err)
 	}
 	if err != nil {
-		return ClusterConfig{}, err
+		return Joined{}, err
 	}
 	if err := os.MkdirAll(filepath.Dir(ca), 0o700); err != nil {
-		return ClusterConfig{}, fmt.Errorf("make the data directory: %w", err)
+		return Joined{}, fmt.Errorf("make the data directory: %w", err)
 	}
-	joined := ClusterConfig{Name: resp.GetCluster(), Join: resp.GetJoin()}
+	joined := Joined{ClusterConfig: ClusterConfig{Name: resp.GetCluster(), Join: resp.GetJoin()}}
+	if joined.Record, err = joinRecord(cfg, resp); err != nil {
+		return Joined{}, err
+	}
 	if len(bytes.TrimSpace(resp.GetKeys())) > 0 {
 		if joined.KeyFile, err = filepath.Abs(keys); err != nil {
-			return ClusterConfig{}, err
+			return Joined{}, err
 		}
 		if err := os.WriteFile(keys, resp.GetKeys(), 0o600); err != nil {
-			return ClusterConfig{}, fmt.Errorf("keep the cluster's key: %w", err)
+			return Joined{}, fmt.Errorf("keep the cluster's key: %w", err)
 		}
 	}
 	if err := os.WriteFile(ca, resp.GetCa(), 0o600); err != nil {
-		return ClusterConfig{}, fmt.Errorf("keep the cluster's CA: %w", err)
+		return Joined{}, fmt.Errorf("keep the cluster's CA: %w", err)
 	}
 	return joined, nil
+}
+
+func joinRecord(cfg Config, resp *assayv1.JoinClusterResponse) (r RecordConfig, err error) {
+	if cfg.Record.URL != "" {
+		return r, nil
+	}
+	if r.URL = resp.GetRecordUrl(); len(resp.GetRecordPassword()) == 0 {
+		return r, nil
+	}
+	if r.PasswordFile, err = filepath.Abs(filepath.Join(cfg.Node.DataDir, "record.password")); err != nil {
+		return r, err
+	}
+	if err := os.WriteFile(r.PasswordFile, resp.GetRecordPassword(), 0o600); err != nil {
+		return r, fmt.Errorf("keep the database's password: %w", err)
+	}
+	return r, nil
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	dto "github.com/prometheus/client_model/go"
@@ -62,6 +63,18 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 
 // diskReserve is what a commit needs to be sure of: the write-ahead log grows by pages.
 const diskReserve = 1 << 20
+
+// diskRetry is how long cameras stay away from a disk that refused although it has space. Only a commit can clear it.
+const diskRetry = time.Minute
+
+func (n *Node) recording() server.Recording {
+	r := server.Recording{DatabaseAway: n.databaseAway()}
+	if at, refused := n.desk.DiskRefused(); refused {
+		free, err := n.store.DiskFree()
+		r.DiskRefuses = time.Since(at) < diskRetry || err != nil || free < diskReserve
+	}
+	return r
+}
 
 // storage also says what to do so that images are kept again, where none are.
 func (n *Node) storage(ctx context.Context) (_ server.Storage, notKept string, _ error) {

@@ -126,7 +126,7 @@ func (c *catalog) switchTo(ctx context.Context, a models.Activation) (models.Act
 		c.releaseAll(next)
 		return a, false, c.refused(a, err)
 	}
-	done, changed, err := c.models.Activate(a)
+	done, changed, err := c.publish(ctx, a)
 	if err != nil {
 		c.releaseAll(next)
 		return a, false, c.refused(a, err)
@@ -179,7 +179,9 @@ func (c *catalog) follow(ref inspection.ModelRef) []*ruling {
 
 func (c *catalog) releaseAll(all []*ruling) {
 	for _, r := range all {
-		c.engine.Release(r.recipe, r.model)
+		if r.err == nil {
+			c.engine.Release(r.recipe, r.model)
+		}
 	}
 }
 

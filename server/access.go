@@ -145,5 +145,5 @@ func (g *accessService) JoinCluster(ctx context.Context, _ *assayv1.JoinClusterR
 		return nil, g.srv.fail(ctx, "JoinCluster", err)
 	}
 	g.srv.log.InfoContext(ctx, "a new node gets what it needs to join the cluster", "peer", peerOf(ctx))
-	return &assayv1.JoinClusterResponse{Ca: a.CA, Keys: a.Keys, Cluster: a.Cluster, Join: a.Join}, nil
+	return &assayv1.JoinClusterResponse{Ca: a.CA, Keys: a.Keys, Cluster: a.Cluster, Join: a.Join, RecordUrl: a.RecordURL, RecordPassword: a.RecordPassword}, nil
 }

@@ -301,6 +301,9 @@ type Admission struct {
 	Keys    []byte   // of gossip, as the file has them
 	Cluster string   // its name
 	Join    []string // host:port of gossip
+
+	RecordURL      string // of the shared database
+	RecordPassword []byte // as the file has it
 }
 
 // Member is a node of the cluster.
@@ -358,11 +361,15 @@ type Certificates interface {
 	Issuer
 }
 
+// Recording is what cameras choose a node by; see Welcome in inspection.proto.
+type Recording struct{ DiskRefuses, DatabaseAway bool }
+
 // Deps are the rooms behind the door. All are required but Certificates, Page, Log, Registerer and Gatherer: without them other
 // machines cannot call, and there is no page for people, no log, and no metrics.
 type Deps struct {
 	Cameras      *cameras.Registry // nil: one that nobody else looks at
 	Desk         Desk
+	Recording    func() Recording // must not wait; nil: the node always records
 	Catalog      Catalog
 	Versions     Versions
 	Results      Results
@@ -400,6 +407,9 @@ func (d *Deps) complete() error {
 	}
 	all := linesOfResults{d.Results}
 	d.Results, d.Images, d.Parts = all, linesOfImages{d.Images, all}, linesOfParts{d.Parts}
+	if d.Recording == nil {
+		d.Recording = func() Recording { return Recording{} }
+	}
 	if d.Log == nil {
 		d.Log = slog.New(slog.DiscardHandler)
 	}

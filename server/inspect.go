@@ -131,7 +131,7 @@ func (st *stream) hello() error {
 			"line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "peer", peerOf(st.ctx),
 			"other_session", session, "other_peer", host)
 	}
-	told := told{changed: st.srv.deps.Cluster.Changed(), peers: st.srv.peers()}
+	told := told{changed: st.srv.deps.Cluster.Changed(), peers: st.srv.peers(), recording: st.srv.deps.Recording()}
 	if st.recipe == "" {
 		told.ordered, told.recipe = st.srv.deps.JobOrders.Changed(), st.order().Recipe
 	}
@@ -146,6 +146,7 @@ func (st *stream) welcome(told told) outgoing {
 	w := &assayv1.Welcome{
 		Node: s.cfg.Node, MaxMessageBytes: uint64(s.cfg.MaxFrameBytes), MaxPixels: uint64(s.cfg.MaxPixels),
 		Credits: uint32(s.cfg.Credits), Peers: told.peers, AliveEvery: durationpb.New(aliveEvery),
+		CannotRecord: told.recording.DiskRefuses, DatabaseAway: told.recording.DatabaseAway,
 	}
 	for _, r := range s.deps.Catalog.Recipes() {
 		w.Recipes = append(w.Recipes, termsOf(r))

@@ -23,6 +23,10 @@ type peerService struct {
 // Judge implements the service. What is wrong with the frame, or with this node, is said in the answer; a status is for what is no
 // question at all.
 func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.PeerAnswer]) error {
+	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
+		return status.Errorf(codes.FailedPrecondition, "the caller has protocol %d and node %s has %d: upgrade the older one",
+			theirs, p.srv.cfg.Node, inspection.Protocol)
+	}
 	var up proto.Upstream
 	if err := rpc.RecvMsg(&up); err != nil {
 		return receiveError(err)

@@ -39,7 +39,7 @@ func (e *engine) Forecast(job inspection.Job) inspection.Forecast {
 
 func (d *door) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.PeerAnswer, error) {
 	t.Helper()
-	call, err := assayv1.NewPeerServiceClient(d.asNode).Judge(testContext(t))
+	call, err := assayv1.NewPeerServiceClient(d.asNode).Judge(proto.WithProtocol(testContext(t), inspection.Protocol))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,5 +117,13 @@ func TestLocalCallersAreNoNodes(t *testing.T) {
 			err := d.conn.Invoke(testContext(t), call, &assayv1.GetStatusRequest{}, &assayv1.GetStatusResponse{})
 			wantCode(t, call, err, codes.PermissionDenied, "assay://node/NAME")
 		}
+	}
+}
+
+func TestAPeerOfAnotherProtocolIsRefused(t *testing.T) {
+	d := open(t, nil)
+	for protocol, ctx := range map[int]context.Context{0: testContext(t), 99: proto.WithProtocol(testContext(t), 99)} {
+		err := d.asNode.Invoke(ctx, "/assay.v1.PeerService/Judge", &assayv1.InspectRequest{}, &assayv1.PeerAnswer{})
+		wantCode(t, "Judge", err, codes.FailedPrecondition, fmt.Sprint("has protocol ", protocol))
 	}
 }

@@ -128,10 +128,11 @@ func (st *stream) write(m outgoing) error {
 
 // told is what a camera knows, each with the channel that tells of a change.
 type told struct {
-	changed <-chan struct{}
-	peers   []string
-	ordered <-chan struct{} // nil: the camera names its recipe itself
-	recipe  string          // of the station's job order
+	changed   <-chan struct{}
+	peers     []string
+	recording Recording
+	ordered   <-chan struct{} // nil: the camera names its recipe itself
+	recipe    string          // of the station's job order
 }
 
 // live sends signs of life until the stream ends, however long models and disk take, a new Welcome when the other nodes are no
@@ -143,6 +144,10 @@ func (st *stream) live(told told) {
 		select {
 		case <-tick.C:
 			st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Alive{Alive: &assayv1.Alive{}}}})
+			if now := st.srv.deps.Recording(); now != told.recording {
+				told.recording = now
+				st.put(st.welcome(told))
+			}
 		case <-told.changed:
 			told.changed = st.srv.deps.Cluster.Changed()
 			if peers := st.srv.peers(); !sameSet(peers, told.peers) {

@@ -139,3 +139,6 @@ func (s *Store) ID() (string, error) {
 	}
 	return id, nil
 }
+
+// DiskFree returns the free bytes on the disk of the data directory.
+func (s *Store) DiskFree() (int64, error) { return diskFree(s.cfg.Dir) }

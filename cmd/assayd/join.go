@@ -35,6 +35,10 @@ func joinCommand(load func() (node.Config, error)) *cobra.Command {
 			if joined.KeyFile != "" {
 				out += fmt.Sprintf("  key_file: %q\n", joined.KeyFile)
 			}
+			if joined.Record.URL != "" {
+				out += "record:\n  # As on the inviting node: check the host, and copy the files that it names (sslrootcert).\n"
+				out += fmt.Sprintf("  url: %q\n  password_file: %q\n", joined.Record.URL, joined.Record.PasswordFile)
+			}
 			_, err = fmt.Fprint(cmd.OutOrStdout(), out)
 			return err
 		},

@@ -14,8 +14,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/store/pgtest"
 )
 
 // inSecureCluster makes the node of a site one of a cluster that gossips with a key and asks who calls, also on this machine.
@@ -31,6 +33,11 @@ func (s *site) memberNames(conn *grpc.ClientConn) string {
 		return err.Error()
 	}
 	var names []string
+	for _, w := range resp.GetWarnings() {
+		if strings.Contains(w, "another database") {
+			names = append(names, "refused")
+		}
+	}
 	for _, m := range resp.GetMembers() {
 		names = append(names, m.GetName())
 	}
@@ -46,6 +53,9 @@ func TestStranger(t *testing.T) {
 	}
 	seed := freeAddr(t)
 	a, b, stranger := newSite(t, "", generous), newSite(t, "", generous), newSite(t, "", generous)
+	db, other := pgtest.Database(t), pgtest.Database(t)
+	a.set = append(a.set, "record.url="+db.URL, "record.password_file="+db.PasswordFile)
+	stranger.set = append(stranger.set, "record.url="+other.URL, "record.password_file="+other.PasswordFile)
 	a.inSecureCluster("a", key, seed)
 	a.start().ready()
 
@@ -65,10 +75,19 @@ func TestStranger(t *testing.T) {
 	if got, err := os.ReadFile(filepath.Join(b.data, "cluster.key")); err != nil || !bytes.Contains(got, []byte("q83vASNF")) {
 		t.Fatalf("b has not got the key of the gossip: %v", err)
 	}
+	printed := filepath.Join(t.TempDir(), "assay.yaml")
+	if err := os.WriteFile(printed, out, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := node.Load(printed, nil, nil)
+	if err != nil {
+		t.Fatalf("what join printed is no configuration: %v\n%s", err, out)
+	}
+	b.set = append(b.set, "record.url="+cfg.Record.URL, "record.password_file="+cfg.Record.PasswordFile)
 	b.inSecureCluster("b", filepath.Join(b.data, "cluster.key"), freeAddr(t), seed)
 	b.start().ready()
 
-	// The stranger has the gossip's key, and a CA of his own.
+	// The stranger has the gossip's key, and a CA and a database of his own.
 	stranger.inSecureCluster("stranger", key, freeAddr(t), seed)
 	stranger.start().ready()
 	atA, atB, atStranger := a.dial(), b.dial(), stranger.dial()

@@ -32,6 +32,7 @@ LOOK = 0.25  # between two looks at whether the node lives
 MAX_QUIET = 4  # a node that was silent for so many times what it promised hangs
 BACKOFF = (0.05, 5.0)  # between two connections that failed
 RESEND = (0.2, 10.0)  # until a frame that was not recorded is sent again
+LEAVE = 1.0  # between two searches for another node, while this one cannot record
 NOTE_AGAIN = 5.0  # until a note that was not acknowledged is sent again
 
 # The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own, for a
@@ -70,6 +71,14 @@ def _stamp(sent: pb.SendTime, now: float) -> None:
     sent.wall.GetCurrentTime()
 
 
+def _inspect(channel: grpc.Channel) -> grpc.StreamStreamMultiCallable[pb.InspectRequest, pb.InspectResponse]:
+    return channel.stream_stream(
+        "/assay.v1.InspectionService/Inspect",
+        request_serializer=pb.InspectRequest.SerializeToString,
+        response_deserializer=pb.InspectResponse.FromString,
+    )
+
+
 class _Link:
     """One stream to one node."""
 
@@ -79,6 +88,7 @@ class _Link:
         self.credits = 0
         self.quiet = 0  # looks since the node said anything
         self.over = False
+        self.left_for = ""  # address of the node to go on with, because this one cannot record
         self.notes_sent: dict[tuple[str, int], float] = {}
         self.cancel: Callable[[], object] = lambda: None
 
@@ -121,7 +131,8 @@ class Camera:
         self._link: _Link | None = None
         self._error = "no node has answered yet"
         self._closed = False
-        self._threads = [threading.Thread(target=f, name="assay-camera", daemon=True) for f in (self._run, self._watch)]
+        tasks = (self._run, self._watch, self._leave)
+        self._threads = [threading.Thread(target=f, name="assay-camera", daemon=True) for f in tasks]
         for thread in self._threads:
             thread.start()
 
@@ -323,21 +334,16 @@ class Camera:
 
     def _run(self) -> None:
         """Keeps a stream to one of the nodes open, to the next one when it breaks."""
-        pause = BACKOFF[0]
+        pause, chosen = BACKOFF[0], ""
         for turn in itertools.count():
-            link = _Link(self._addresses[turn % len(self._addresses)])
+            link = _Link(chosen or self._addresses[turn % len(self._addresses)])
             with self._changed:
                 if self._closed:
                     return
                 self._link = link
             try:
                 with self._channel(link.address) as channel:
-                    inspect = channel.stream_stream(
-                        "/assay.v1.InspectionService/Inspect",
-                        request_serializer=pb.InspectRequest.SerializeToString,
-                        response_deserializer=pb.InspectResponse.FromString,
-                    )
-                    stream = inspect(self._requests(link))
+                    stream = _inspect(channel)(self._requests(link))
                     link.cancel = stream.cancel
                     for message in stream:
                         pause = BACKOFF[0]
@@ -346,9 +352,9 @@ class Camera:
             except grpc.RpcError as e:
                 silent = e.code() == grpc.StatusCode.CANCELLED
                 self._error = "it takes the connection and says nothing" if silent else f"{e.code().name}: {e.details()}"
-                log.warning("%s: %s", link.address, self._error)
+                log.warning("%s: %s", link.address, "it cannot record" if link.left_for else self._error)
             with self._changed:
-                link.over, self._link = True, None
+                link.over, self._link, chosen = True, None, link.left_for
                 for frame in self._kept.values():
                     if frame.sent:  # and no answer to it will come
                         frame.attempt, frame.sent = frame.attempt + 1, False
@@ -373,6 +379,33 @@ class Camera:
                 link.quiet += 1
                 if 0 < patience < link.quiet * LOOK:
                     link.cancel()
+
+    def _leave(self) -> None:
+        """Ends a stream whose node cannot record, once another node is found that can."""
+        while True:
+            with self._changed:
+                if self._changed.wait_for(lambda: self._closed, LEAVE):
+                    return
+                link = self._link
+                if not (link and link.welcome and link.welcome.cannot_record):
+                    continue
+            link.left_for = next((a for a in self._addresses if a != link.address and not self._closed and self._healthy(a)), "")
+            if link.left_for:
+                link.cancel()
+
+    def _healthy(self, address: str) -> bool:
+        """Asks a node whether it would judge and record."""
+        hello = pb.InspectRequest(hello=self._hello)
+        _stamp(hello.hello.sent, time.monotonic())
+        try:
+            with self._channel(address) as channel:
+                for message in _inspect(channel)(iter([hello]), timeout=WELCOME):
+                    welcome = message.welcome
+                    cold = any(r.name == self._hello.recipe and not r.ready for r in welcome.recipes)
+                    return not (cold or welcome.cannot_record or welcome.database_away)
+        except grpc.RpcError as e:
+            log.debug("%s: %s", address, e)
+        return False
 
     def _requests(self, link: _Link) -> Iterator[pb.InspectRequest]:
         hello = pb.InspectRequest(hello=self._hello)

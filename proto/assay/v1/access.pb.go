@@ -173,9 +173,13 @@ type JoinClusterResponse struct {
 	// cluster.name.
 	Cluster string `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// host:port of gossip, for cluster.join.
-	Join          []string `protobuf:"bytes,4,rep,name=join,proto3" json:"join,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Join []string `protobuf:"bytes,4,rep,name=join,proto3" json:"join,omitempty"`
+	// record.url of the inviting node.
+	RecordUrl string `protobuf:"bytes,5,opt,name=record_url,json=recordUrl,proto3" json:"record_url,omitempty"`
+	// The file that its record.password_file names. Empty: there is none.
+	RecordPassword []byte `protobuf:"bytes,6,opt,name=record_password,json=recordPassword,proto3" json:"record_password,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JoinClusterResponse) Reset() {
@@ -232,6 +236,20 @@ func (x *JoinClusterResponse) GetCluster() string {
 func (x *JoinClusterResponse) GetJoin() []string {
 	if x != nil {
 		return x.Join
+	}
+	return nil
+}
+
+func (x *JoinClusterResponse) GetRecordUrl() string {
+	if x != nil {
+		return x.RecordUrl
+	}
+	return ""
+}
+
+func (x *JoinClusterResponse) GetRecordPassword() []byte {
+	if x != nil {
+		return x.RecordPassword
 	}
 	return nil
 }
@@ -985,12 +1003,15 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\taddresses\x18\x02 \x03(\tR\taddresses\x12\x0e\n" +
 	"\x02ca\x18\x03 \x01(\tR\x02ca\x124\n" +
 	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\"\x14\n" +
-	"\x12JoinClusterRequest\"g\n" +
+	"\x12JoinClusterRequest\"\xaf\x01\n" +
 	"\x13JoinClusterResponse\x12\x0e\n" +
 	"\x02ca\x18\x01 \x01(\fR\x02ca\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\fR\x04keys\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\tR\acluster\x12\x12\n" +
-	"\x04join\x18\x04 \x03(\tR\x04join\"\x8d\x01\n" +
+	"\x04join\x18\x04 \x03(\tR\x04join\x12\x1d\n" +
+	"\n" +
+	"record_url\x18\x05 \x01(\tR\trecordUrl\x12'\n" +
+	"\x0frecord_password\x18\x06 \x01(\fR\x0erecordPassword\"\x8d\x01\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +

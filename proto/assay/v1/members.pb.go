@@ -311,7 +311,9 @@ type MemberMeta struct {
 	Http    string `protobuf:"bytes,3,opt,name=http,proto3" json:"http,omitempty"`
 	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
 	// Of what nodes say to each other.
-	Protocol uint32 `protobuf:"varint,5,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	Protocol uint32 `protobuf:"varint,8,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	// ID of the shared database.
+	Database string `protobuf:"bytes,9,opt,name=database,proto3" json:"database,omitempty"`
 	Draining bool   `protobuf:"varint,6,opt,name=draining,proto3" json:"draining,omitempty"`
 	// Which recipes it can judge by which models: a Bloom filter of their digests.
 	Ready         []byte `protobuf:"bytes,7,opt,name=ready,proto3" json:"ready,omitempty"`
@@ -384,6 +386,13 @@ func (x *MemberMeta) GetProtocol() uint32 {
 	return 0
 }
 
+func (x *MemberMeta) GetDatabase() string {
+	if x != nil {
+		return x.Database
+	}
+	return ""
+}
+
 func (x *MemberMeta) GetDraining() bool {
 	if x != nil {
 		return x.Draining
@@ -421,16 +430,17 @@ const file_assay_v1_members_proto_rawDesc = "" +
 	"\awaiting\x18\x01 \x01(\rR\awaiting\x12\x1b\n" +
 	"\tin_flight\x18\x02 \x01(\rR\binFlight\x12\x18\n" +
 	"\athreads\x18\x03 \x01(\rR\athreads\x12-\n" +
-	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xb2\x01\n" +
+	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xd4\x01\n" +
 	"\n" +
 	"MemberMeta\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x12\n" +
 	"\x04grpc\x18\x02 \x01(\tR\x04grpc\x12\x12\n" +
 	"\x04http\x18\x03 \x01(\tR\x04http\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\tR\aversion\x12\x1a\n" +
-	"\bprotocol\x18\x05 \x01(\rR\bprotocol\x12\x1a\n" +
+	"\bprotocol\x18\b \x01(\rR\bprotocol\x12\x1a\n" +
+	"\bdatabase\x18\t \x01(\tR\bdatabase\x12\x1a\n" +
 	"\bdraining\x18\x06 \x01(\bR\bdraining\x12\x14\n" +
-	"\x05ready\x18\a \x01(\fR\x05ready2\\\n" +
+	"\x05ready\x18\a \x01(\fR\x05readyJ\x04\b\x05\x10\x062\\\n" +
 	"\x0eClusterService\x12J\n" +
 	"\vListMembers\x12\x1c.assay.v1.ListMembersRequest\x1a\x1d.assay.v1.ListMembersResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 

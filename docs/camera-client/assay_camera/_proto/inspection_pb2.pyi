@@ -73,7 +73,7 @@ class SendTime(_message.Message):
     def __init__(self, monotonic: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., wall: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Welcome(_message.Message):
-    __slots__ = ("node", "max_message_bytes", "max_pixels", "credits", "peers", "recipes", "alive_every", "assigned")
+    __slots__ = ("node", "max_message_bytes", "max_pixels", "credits", "peers", "recipes", "alive_every", "assigned", "cannot_record", "database_away")
     NODE_FIELD_NUMBER: _ClassVar[int]
     MAX_MESSAGE_BYTES_FIELD_NUMBER: _ClassVar[int]
     MAX_PIXELS_FIELD_NUMBER: _ClassVar[int]
@@ -82,6 +82,8 @@ class Welcome(_message.Message):
     RECIPES_FIELD_NUMBER: _ClassVar[int]
     ALIVE_EVERY_FIELD_NUMBER: _ClassVar[int]
     ASSIGNED_FIELD_NUMBER: _ClassVar[int]
+    CANNOT_RECORD_FIELD_NUMBER: _ClassVar[int]
+    DATABASE_AWAY_FIELD_NUMBER: _ClassVar[int]
     node: str
     max_message_bytes: int
     max_pixels: int
@@ -90,7 +92,9 @@ class Welcome(_message.Message):
     recipes: _containers.RepeatedCompositeFieldContainer[RecipeTerms]
     alive_every: _duration_pb2.Duration
     assigned: Assigned
-    def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeTerms, _Mapping]]] = ..., alive_every: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[Assigned, _Mapping]] = ...) -> None: ...
+    cannot_record: bool
+    database_away: bool
+    def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeTerms, _Mapping]]] = ..., alive_every: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[Assigned, _Mapping]] = ..., cannot_record: bool = ..., database_away: bool = ...) -> None: ...
 
 class RecipeTerms(_message.Message):
     __slots__ = ("name", "recipe", "fallback", "budget", "ready")

@@ -1,0 +1,150 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// actsFile is the node's copy of the acts in the shared database.
+	actsFile = "acts.json"
+	// actsTimeout bounds one exchange with the database.
+	actsTimeout = 30 * time.Second
+	// awayAfter is how old the last exchange may be before the database counts as away.
+	awayAfter = 3 * time.Second
+)
+
+// sharedActs is what a node knows of the decisions in the shared database: keys, users, certificates and activations.
+// It writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
+type sharedActs struct {
+	known   atomic.Pointer[[]inspection.Act] // replaced, never changed
+	reached atomic.Pointer[time.Time]        // the last read of the database; nil: it failed
+
+	syncing sync.Mutex
+	saved   []inspection.Act // in actsFile
+}
+
+// openActs catches up with what was decided while the node was off, before it answers or loads a model.
+func (n *Node) openActs(ctx context.Context) error {
+	if n.cfg.Record.URL == "" {
+		return nil
+	}
+	path := filepath.Join(n.cfg.Node.DataDir, actsFile)
+	var saved []inspection.Act
+	file, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(file, &saved)
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("read %s: %w: remove the file; it is a copy of what the database has", path, err)
+	}
+	n.acts = &sharedActs{saved: saved}
+	n.acts.known.Store(&saved)
+	n.catalog.publish = n.publishActivation
+	if err := n.exchangeActs(ctx); err != nil {
+		return err
+	}
+	for _, history := range n.activations() {
+		if err := n.catalog.models.Adopt(history); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// followActs keeps up with the other nodes' decisions until ctx ends.
+func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
+	if n.acts == nil {
+		return
+	}
+	work.Go(func() {
+		n.everySecond(ctx, "keys, users and activations are not synchronized: the known ones hold", func(ctx context.Context) error {
+			return errors.Join(n.exchangeActs(ctx), n.saveActs())
+		})
+		if err := n.saveActs(); err != nil {
+			n.log.Warn("the copy of keys, users and activations is not saved", "error", err)
+		}
+	})
+	follower := activationFollower{catalog: n.catalog, read: n.activations, attempts: map[string]activationAttempt{}}
+	work.Go(func() { n.everySecond(ctx, "an activated model version cannot judge here", follower.follow) })
+}
+
+// remember adds acts, and this node's own decisions, to the known ones and returns them all. syncing is held.
+func (n *Node) remember(acts []inspection.Act) []inspection.Act {
+	sources := [][]inspection.Act{acts, n.access.Acts()}
+	if n.certs != nil {
+		sources = append(sources, n.certs.Acts())
+	}
+	known := *n.acts.known.Load()
+	for _, source := range sources {
+		if newer := inspection.NewerActs(source, known); len(newer) > 0 {
+			known = append(inspection.NewerActs(known, newer), newer...)
+		}
+	}
+	n.acts.known.Store(&known)
+	return known
+}
+
+// exchangeActs puts the database's acts into force, and writes those that it lacks.
+func (n *Node) exchangeActs(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, actsTimeout)
+	defer cancel()
+	stored, err := n.store.Acts(ctx)
+	if err != nil {
+		n.acts.reached.Store(nil)
+		return err
+	}
+	n.acts.reached.Store(new(time.Now()))
+	n.acts.syncing.Lock()
+	known := n.remember(stored)
+	n.acts.syncing.Unlock()
+	n.access.Learn(known)
+	if lacking := inspection.NewerActs(known, stored); len(lacking) > 0 {
+		_, err = n.store.RecordActs(ctx, lacking...)
+	}
+	if n.certs != nil {
+		err = errors.Join(err, n.certs.Learn(ctx, known))
+	}
+	return err
+}
+
+// saveActs brings actsFile up to date: a database is usually restored while the nodes are off.
+func (n *Node) saveActs() error {
+	n.acts.syncing.Lock()
+	defer n.acts.syncing.Unlock()
+	known := n.remember(nil)
+	if len(inspection.NewerActs(known, n.acts.saved)) == 0 {
+		return nil
+	}
+	path := filepath.Join(n.cfg.Node.DataDir, actsFile)
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(json.NewEncoder(f).Encode(known), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	n.acts.saved = known
+	return nil
+}
+
+// databaseAway reports whether the node has a shared database and does not reach it.
+func (n *Node) databaseAway() bool {
+	if n.acts == nil {
+		return false
+	}
+	at := n.acts.reached.Load()
+	return at == nil || time.Since(*at) > awayAfter
+}

@@ -1,0 +1,41 @@
+package server_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/assay-vision/assay/camera/pythontest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/server"
+)
+
+func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
+	var filled atomic.Bool
+	full := openWith(t, nil, func(d *server.Deps) {
+		d.Recording = func() server.Recording { return server.Recording{DiskRefuses: filled.Load()} }
+		d.Desk = &desk{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+			filled.Store(true)
+			a := answer(job, inspection.Review, inspection.ReasonNotRecorded)
+			a.Recorded = false
+			return a, nil
+		}}
+	})
+	away := openWith(t, nil, func(d *server.Deps) {
+		d.Recording = func() server.Recording { return server.Recording{DatabaseAway: true} }
+	})
+	healthy := open(t, nil)
+	const script = `
+import sys, assay_camera
+assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+camera = assay_camera.connect(*sys.argv[1:], line="l", station="s", camera="c", recipe="pcb", timeout=300)
+print(camera.inspect(b"\xff\xd8\xff...", budget=300))
+camera.close(120)
+`
+	out, err := pythontest.Command(t.Context(), t, "-c", script, full.GRPCAddr(), away.GRPCAddr(), healthy.GRPCAddr()).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "REVIEW") || len(away.desk.seen()) != 0 || len(healthy.desk.seen()) != 1 {
+		t.Errorf("got %v, %d frames at the node without a database and %d at the healthy one; want the fallback, 0 and 1:\n%s",
+			err, len(away.desk.seen()), len(healthy.desk.seen()), out)
+	}
+}
