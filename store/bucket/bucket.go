@@ -19,6 +19,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // ErrChecksum means that bytes do not have the SHA-256 that they should.
@@ -72,7 +74,7 @@ func Open(c Config) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read images.bucket_credentials_file: %w", err)
 	}
-	keys := strings.Fields(strings.TrimPrefix(string(file), "\ufeff"))
+	keys := strings.Fields(string(inspection.PlainText(file)))
 	if len(keys) != 2 {
 		return nil, fmt.Errorf("%s does not hold two keys: write the access key and the secret key, one a line", c.CredentialsFile)
 	}

@@ -103,7 +103,7 @@ func (c Config) load() (*pgx.ConnConfig, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read record.password_file: %w", err)
 		}
-		cfg.Password = strings.TrimRight(strings.TrimPrefix(string(b), "\ufeff"), "\r\n")
+		cfg.Password = strings.TrimRight(string(inspection.PlainText(b)), "\r\n")
 	}
 	for name, value := range sessionDefaults {
 		if _, set := cfg.RuntimeParams[name]; !set {
