@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 )
+
+// automatic is the author of the withdrawals that the store makes itself.
+const automatic = "assay"
 
 // Dispose adds what a person says to a result, all words or none, durable on return, and returns the result as it then is,
 // without the pictures of heatmaps. Dispositions count in the order of recording; one without a time gets the store's.
@@ -161,6 +165,23 @@ func (t *tx) dispose(r *row, d inspection.Disposition) error {
 	}
 	r.Dispositions = append(r.Dispositions, d)
 	return nil
+}
+
+// appendUnseen appends the judgement of a picture that nobody can have seen yet: the first of a stub, or a second one
+// under the same key. Unless it is PASS, an earlier judged_good is withdrawn: it was not said of this picture.
+func (t *tx) appendUnseen(r *row, j *judgementRow) error {
+	for _, d := range inspection.Standing(r.Dispositions) {
+		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass || slices.ContainsFunc(r.Judgements, j.same) {
+			continue
+		}
+		if err := t.dispose(r, inspection.Disposition{
+			ID: fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID,
+			Operator: automatic, At: cmp.Or(j.At, d.At), Comment: "a picture came that its author had not seen",
+		}); err != nil {
+			return err
+		}
+	}
+	return t.appendJudgement(r, j)
 }
 
 // checkDisposition checks a word by itself, and that what it names is there.

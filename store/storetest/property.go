@@ -193,13 +193,13 @@ func disposeDrawn(t *rapid.T, s Store, known map[inspection.FrameKey]inspection.
 	d := inspection.Disposition{
 		ID:       strconv.Itoa(len(r.Dispositions)),
 		Kind:     rapid.SampledFrom([]inspection.DispositionKind{inspection.FalseCall, inspection.JudgedGood, inspection.JudgedBad, inspection.Inconclusive, inspection.Withdrawn}).Draw(t, "word"),
-		Operator: "op", At: epoch.Add(time.Hour),
+		Operator: "op", At: epoch.Add(time.Hour), Revision: r.Revision,
 	}
 	if d.Kind == inspection.Withdrawn {
 		if len(r.Dispositions) == 0 {
 			return false
 		}
-		d.Of = strconv.Itoa(rapid.IntRange(0, len(r.Dispositions)-1).Draw(t, "of"))
+		d.Of = rapid.SampledFrom(r.Dispositions).Draw(t, "of").ID
 	}
 	if d.Kind == inspection.FalseCall {
 		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool { return len(j.Called()) > 0 })

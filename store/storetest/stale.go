@@ -112,3 +112,33 @@ func stalePartDispositions(t *testing.T, s Store) {
 		}
 	}
 }
+
+// unseenPictures: judged_good does not cover a bad picture that comes after it.
+func unseenPictures(t *testing.T, s Store) {
+	gap := func(seq uint64) inspection.Entry {
+		return inspection.Entry{Key: Key(seq), Drop: &inspection.Drop{Key: Key(seq), First: seq, Last: seq, Reason: "QUEUE_FULL"}}
+	}
+	one, another := Entry(4, inspection.Fail), Entry(4, inspection.Fail)
+	one.Image.XXH128, another.Image.XXH128 = strings.Repeat("a", 32), strings.Repeat("b", 32)
+	for name, c := range map[string]struct {
+		first, later inspection.Entry
+		want         inspection.Verdict
+	}{
+		"a lost frame comes, and is bad":  {gap(1), Entry(1, inspection.Fail), inspection.Fail},
+		"a lost frame comes, and is good": {gap(2), Entry(2, inspection.Pass), inspection.Pass},
+		"the same picture again":          {Entry(3, inspection.Fail), Entry(3, inspection.Fail), inspection.Pass},
+		"another picture under the key":   {one, another, inspection.Fail},
+	} {
+		commit(t, s, c.first)
+		for i, want := range []inspection.Verdict{c.want, inspection.Pass} { // the second time it is known
+			good := inspection.Disposition{ID: strconv.Itoa(i), Kind: inspection.JudgedGood, Operator: "Li"}
+			if _, err := s.Dispose(t.Context(), c.first.Key.ID(), good); err != nil {
+				t.Fatal(err)
+			}
+			commit(t, s, c.later)
+			if got := get(t, s, c.first.Key).Effective.Verdict; got != want {
+				t.Errorf("%s, round %d: got %s, want %s", name, i, got, want)
+			}
+		}
+	}
+}

@@ -51,6 +51,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"stale dispositions":            staleDispositions,
 		"stale dispositions of parts":   stalePartDispositions,
 		"dispositions without revision": dispositionsWithoutRevision,
+		"dispositions before a picture": unseenPictures,
 		"what is open":                  whatIsOpen,
 		"filters":                       filters,
 		"paging":                        paging,
