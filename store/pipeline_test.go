@@ -204,6 +204,8 @@ func checkPlans(t *testing.T, s *Store) {
 		"SELECT * FROM " + frames + " ORDER BY r.received, r.n": "results_serial",
 		"SELECT * FROM results WHERE id = ?1":                   "results_id",
 		"SELECT * FROM results WHERE n = ?1":                    "results_pkey",
+		runsOfSerials:                                           "parts_current",
+		knownFrames:                                             "frame_keys_pkey",
 		"SELECT * FROM parts WHERE n = ?1":                      "parts_pkey",
 		images + "'pending' ORDER BY n LIMIT 5":                 "results_pending",
 		images + "'kept' ORDER BY shed_rank, n LIMIT 5":         "results_kept",

@@ -51,6 +51,11 @@ func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) 
 	if p.Serial == "" {
 		return nil, nil
 	}
+	if supersededBy == 0 {
+		if runs, ok, err := t.prefetchedRuns(p); ok {
+			return runs, err
+		}
+	}
 	return readParts(t.ctx, t, currentRuns, p.Serial, p.Line, p.Station, supersededBy)
 }
 

@@ -5,7 +5,6 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"maps"
-	"math/bits"
 	"slices"
 	"strings"
 	"time"
@@ -20,27 +19,22 @@ type Conn struct {
 	pg         *pgx.Conn // nil: not connected
 	queue      []*request
 	prefetched map[string]*request
-	translated map[statementKey]string
+	translated map[string]string
 	failed     error
 	roundTrips int
 }
 
 // request is a statement and, once done, its answer.
 type request struct {
-	query  string
-	args   []any
-	tuples int  // rows of an INSERT that may be merged with others; 0 for any other statement
-	once   bool // it may commit, so it is never sent twice
-	scope  any  // see Prefetch
+	query     string
+	args      []any
+	mergeable bool // an INSERT of one row, see mergeInserts
+	once      bool // it may commit, so it is never sent twice
+	scope     any  // see Prefetch
 
 	done     bool
 	rows     rows
 	affected int64
-}
-
-type statementKey struct {
-	query  string
-	tuples int
 }
 
 func newRequest(query string, args []any) (*request, error) {
@@ -75,7 +69,7 @@ func (c *Conn) Queue(query string, args ...any) error {
 		return err
 	}
 	if strings.Contains(query, " VALUES (?, ") && strings.HasSuffix(strings.TrimSuffix(query, doNothing), "?)") {
-		r.tuples = 1
+		r.mergeable = true
 	}
 	c.queue = append(c.queue, r)
 	return nil
@@ -225,47 +219,13 @@ func (r *request) read(from pgx.Rows) (err error) {
 const maxTranslated = 512
 
 func (c *Conn) translate(r *request) string {
-	key := statementKey{r.query, r.tuples}
-	query, known := c.translated[key]
+	query, known := c.translated[r.query]
 	if !known {
 		if len(c.translated) >= maxTranslated {
 			clear(c.translated)
 		}
-		query = Translate(repeatTuple(r.query, r.tuples))
-		c.translated[key] = query
+		query = Translate(r.query)
+		c.translated[r.query] = query
 	}
 	return query
-}
-
-// maxTuples bounds the rows of one INSERT. Sizes are powers of two, so that few statements are prepared.
-const maxTuples = 32
-
-// mergeInserts turns each run of plain INSERTs into multi-row ones, because the server sets up constraints and indexes
-// once per statement. Rows of one statement keep their order, and none passes a statement of another kind.
-func mergeInserts(queue []*request) (merged []*request) {
-	var run [][]*request // grouped by statement
-	endRun := func() {
-		for _, same := range run {
-			for len(same) > 0 {
-				r := &request{query: same[0].query, tuples: min(maxTuples, 1<<(bits.Len(uint(len(same)))-1))}
-				for _, one := range same[:r.tuples] {
-					r.args = append(r.args, one.args...)
-				}
-				merged, same = append(merged, r), same[r.tuples:]
-			}
-		}
-		run = nil
-	}
-	for _, r := range queue {
-		if r.tuples == 0 {
-			endRun()
-			merged = append(merged, r)
-		} else if i := slices.IndexFunc(run, func(same []*request) bool { return same[0].query == r.query }); i >= 0 {
-			run[i] = append(run[i], r)
-		} else {
-			run = append(run, []*request{r})
-		}
-	}
-	endRun()
-	return merged
 }

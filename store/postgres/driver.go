@@ -50,7 +50,7 @@ type connector struct {
 func (c connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 
 func (c connector) Connect(context.Context) (driver.Conn, error) {
-	return &Conn{connector: c, translated: map[statementKey]string{}, prefetched: map[string]*request{}}, nil
+	return &Conn{connector: c, translated: map[string]string{}, prefetched: map[string]*request{}}, nil
 }
 
 // Prepare implements driver.Conn. pgx prepares a statement when it first runs, and caches it.

@@ -78,15 +78,6 @@ func limitArms(query string) string {
 	return strings.Join(arms, unionAll) + m[2]
 }
 
-// repeatTuple turns an INSERT of one row with unnumbered placeholders into one of n rows.
-func repeatTuple(query string, n int) string {
-	if n < 2 {
-		return query
-	}
-	head, tail, _ := strings.Cut(query, " VALUES ")
-	return head + " VALUES " + strings.Repeat(strings.TrimSuffix(tail, doNothing)+", ", n-1) + tail
-}
-
 // marker is a Unicode noncharacter. PostgreSQL's text holds neither NUL nor invalid UTF-8, so each such byte is stored
 // as the marker and two hexadecimal digits. Replacing them instead would make two serials one.
 const marker = "\ufdd0"

@@ -8,7 +8,7 @@ import (
 
 // anyText: NUL and invalid UTF-8 come back as they were, and serials that differ only in them stay different parts.
 func anyText(t *testing.T, s Store) {
-	texts := []string{"a", "a\x00", "a\xfe", "a\xff", "a\ufffd", "a\ufdd000", "板?"}
+	texts := []string{"a", "a\x00", "a\xfe", "a\xff", "a\ufffd", "a\ufdd000", "板?", `a","b}\`, "N<&>1"}
 	var entries []inspection.Entry
 	for i, text := range texts {
 		e := Entry(uint64(i+1), inspection.Fail)
@@ -24,6 +24,16 @@ func anyText(t *testing.T, s Store) {
 		}
 		if p, err := s.LatestRun(t.Context(), "L1", "S1", text); err != nil || p.Serial != text || p.Frames() != 1 {
 			t.Errorf("%q: got %+v, %v; want a part of its own", text, p, err)
+		}
+	}
+	for i, text := range texts { // a later group finds each part again
+		entries[i] = Entry(uint64(i+100), inspection.Pass)
+		entries[i].Frame.Serial, entries[i].Frame.View = text, "bottom"
+	}
+	commit(t, s, entries...)
+	for _, e := range entries {
+		if p, err := s.Part(t.Context(), e.Key.ID()); err != nil || p.Verdict != inspection.Fail {
+			t.Errorf("%q: got %v, %v; want the second view to join the FAIL", e.Frame.Serial, p.Verdict, err)
 		}
 	}
 }
