@@ -76,6 +76,10 @@ bench-cluster: setup ## Measure how four nodes share their work (BENCH=C1,C2, BE
 	@scripts/setup.sh postgres
 	@scripts/bench-cluster.sh
 
+.PHONY: bench-record
+bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time, four writers, interlock, lists; 1 minute
+	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkRecord$$' -benchtime 1x
+
 .PHONY: bench-peers
 bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoML (BENCH_PEERS=mosec, BENCH_QUICK=1), 6 minutes
 	@scripts/bench-peers.sh

@@ -1,0 +1,190 @@
+package benchmarks
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store"
+	"github.com/assay-vision/assay/store/pgserver"
+	"github.com/assay-vision/assay/store/postgres"
+	"github.com/assay-vision/assay/store/storetest"
+)
+
+var recordProgram = flag.String("assayd", "../bin/assayd", "the node that BenchmarkRecord measures")
+
+const (
+	recordRounds  = 5
+	recordWriters = 4
+	recordGroup   = 32
+	recordGroups  = 47 // of a writer in a round, which makes 30,080 results
+)
+
+func orStop(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
+
+// BenchmarkRecord is `make bench-record`: the shared database beside SQLite. PostgreSQL runs on this machine with its
+// default settings, so both wait for the disk.
+func BenchmarkRecord(b *testing.B) {
+	server, err := pgserver.Start(b.Context())
+	orStop(b, err)
+	defer func() { orStop(b, server.Close()) }()
+	database := func(name string) postgres.Config {
+		orStop(b, server.Exec(b.Context(), "postgres", "CREATE DATABASE "+name))
+		return postgres.Config{URL: server.URL(name), PasswordFile: server.PasswordFile()}
+	}
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "median\tSQLite\tshared\tbar\t")
+	row := func(name string, alone, shared float64, bar string, met bool) {
+		fmt.Fprintf(table, "%s\t%.2f\t%.2f\t%s\t%s\n", name, alone, shared, bar, map[bool]string{true: "met", false: "MISSED"}[met])
+	}
+	b.Run("answers", func(b *testing.B) {
+		alone, shared := answerTimes(b, database("answers"))
+		row("answer at 200 frames/s, ms", alone, shared, "<= SQLite + 3", shared <= alone+3)
+	})
+	b.Run("store", func(b *testing.B) {
+		alone, shared := measureStores(b, postgres.Config{}), measureStores(b, slices.Repeat([]postgres.Config{database("store")}, recordWriters)...)
+		unlocked := writeRate(b, openStores(b, database("a"), database("b"), database("c"), database("d")))
+		row("four writers, groups of 32, results/s", alone.rate, shared.rate, ">= 5000", shared.rate >= 5000)
+		fmt.Fprintf(table, "the same with a database each, so no shared lock\t\t%.2f\t\t\n", unlocked)
+		row("interlock at 30,000 results, ms", alone.interlock, shared.interlock, "<= 2", shared.interlock <= 2)
+		row("page of 100 parts, ms", alone.page, shared.page, "<= 10", shared.page <= 10)
+		row("page of 100 parts of a line, ms", alone.linePage, shared.linePage, "<= 10", shared.linePage <= 10)
+	})
+	orStop(b, table.Flush())
+}
+
+// answerTimes sends the same timetables to two nodes in turn, and returns their median answer times in ms.
+func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
+	ctx, recipes := b.Context(), b.TempDir()
+	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetTest))
+	orStop(b, err)
+	orStop(b, writeRecipes(recipes, series))
+	only := b.TempDir() // a node loads the model of each recipe
+	orStop(b, os.Rename(filepath.Join(recipes, "tiny.yaml"), filepath.Join(only, "tiny.yaml")))
+	var cameras [2]*load.Client
+	for i, settings := range [...][]string{nil, {"record.url=" + db.URL, "record.password_file=" + db.PasswordFile}} {
+		n, err := start(ctx, childConfig{program: *recordProgram, dir: b.TempDir(), recipes: only, models: "models", more: settings})
+		orStop(b, err)
+		b.Cleanup(n.stop)
+		cameras[i], err = n.dialTCP(ctx, "tiny", camerasAtOnce)
+		orStop(b, err)
+		b.Cleanup(func() { _ = cameras[i].Close() })
+	}
+	var times [2][]float64
+	for round := range recordRounds + 1 { // the first one warms up
+		table, err := load.Poisson(200, 3*time.Second, uint64(round))
+		orStop(b, err)
+		for i, c := range cameras {
+			outcomes, err := c.Open(ctx, table, load.Options{Pictures: paintedFrames(64, 1)})
+			orStop(b, err)
+			for _, o := range outcomes {
+				if !o.Judged || !o.Recorded {
+					b.Fatalf("a frame was not judged and recorded: %+v", o)
+				}
+				if round > 0 {
+					times[i] = append(times[i], o.Latency().Seconds()*1000)
+				}
+			}
+		}
+	}
+	return spreadOf(times[0]).Median, spreadOf(times[1]).Median
+}
+
+type storeFigures struct{ rate, interlock, page, linePage float64 }
+
+// recordEntries returns a group of a writer's frames, each of a part of its own. One in twenty fails.
+func recordEntries(writer int, last *atomic.Uint64) []inspection.Entry {
+	entries := make([]inspection.Entry, recordGroup)
+	for i := range entries {
+		seq, verdict := last.Add(1), inspection.Pass
+		if seq%20 == 0 {
+			verdict = inspection.Fail
+		}
+		e := storetest.Entry(seq, verdict)
+		e.Key.Camera, e.Received = fmt.Sprint("camera-", writer), time.Now()
+		e.Frame.Key, e.Frame.RunID, e.Image.State = e.Key, "", inspection.ImageShed
+		entries[i] = e
+	}
+	return entries
+}
+
+func openStores(b *testing.B, dbs ...postgres.Config) (stores []*store.Store) {
+	for _, db := range dbs {
+		s, err := store.Open(b.Context(), store.Config{Dir: b.TempDir(), Node: fmt.Sprint("n", len(stores)), Shared: db},
+			slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		orStop(b, err)
+		b.Cleanup(func() { orStop(b, s.Close()) })
+		stores = append(stores, s)
+	}
+	return stores
+}
+
+// writeRate returns the results a second of four writers. With SQLite they share one store.
+func writeRate(b *testing.B, stores []*store.Store) float64 {
+	var last atomic.Uint64
+	return 1000 * recordWriters * recordGroups * recordGroup / medianTime(b, recordRounds, func(int) error {
+		var g errgroup.Group
+		for w := range recordWriters {
+			g.Go(func() (err error) {
+				for i := 0; i < recordGroups && err == nil; i++ {
+					err = stores[w%len(stores)].Commit(b.Context(), recordEntries(w, &last))
+				}
+				return err
+			})
+		}
+		return g.Wait()
+	})
+}
+
+// measureStores fills a database and reads it.
+func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
+	ctx, stores := b.Context(), openStores(b, dbs...)
+	f.rate = writeRate(b, stores)
+	f.interlock = medianTime(b, 300, func(i int) error {
+		p, err := stores[0].LatestRun(ctx, "L1", "S1", fmt.Sprintf("SN%04d", 100*i+1))
+		if passage := inspection.MayPass(&p, inspection.PassageTerms{}); err == nil && !passage.Yes {
+			return fmt.Errorf("a good part was refused: %s", passage.Why)
+		}
+		return err
+	})
+	pages := func(q inspection.PartQuery) float64 {
+		return medianTime(b, 100, func(int) error {
+			page, err := stores[0].ListParts(ctx, q)
+			if q.Cursor = page.Next; err == nil && len(page.Parts) != q.Limit {
+				return fmt.Errorf("a page has %d parts", len(page.Parts))
+			}
+			return err
+		})
+	}
+	f.page, f.linePage = pages(inspection.PartQuery{Limit: 100}), pages(inspection.PartQuery{Limit: 100, Line: "L1"})
+	return f
+}
+
+// medianTime calls fn n times, and returns the median of its times in ms.
+func medianTime(b *testing.B, n int, fn func(i int) error) float64 {
+	times := make([]float64, n)
+	for i := range times {
+		began := time.Now()
+		orStop(b, fn(i))
+		times[i] = time.Since(began).Seconds() * 1000
+	}
+	return spreadOf(times).Median
+}
