@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -126,8 +127,15 @@ func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps 
 	return nodes, nil
 }
 
+// napOptions has new pictures at each call: stayRecipe refuses one that ended the camera's measurement before.
 func napOptions() load.Options {
-	return load.Options{Pictures: paintedFrames(128, 3), Margin: time.Millisecond}
+	pictures := paintedFrames(128, 3)
+	for i, p := range pictures {
+		pixels := p.Image.Data.Bytes()
+		copy(pixels, strconv.FormatInt(time.Now().UnixNano(), 36))
+		pictures[i] = rawFrame(pixels, 128, 128, 3)
+	}
+	return load.Options{Pictures: pictures, Margin: time.Millisecond}
 }
 
 // oneDoor: four nodes whose frames all enter at one, beside four times what one judges.
