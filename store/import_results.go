@@ -64,6 +64,15 @@ func (im *importer) evidence(t *tx, r, theirs *row, first bool) (err error) {
 	if err := t.mergeDispositions(r, theirs.Dispositions, places); err != nil {
 		return err
 	}
+	var blind []inspection.Disposition // made without the image that the result has
+	if first {
+		blind = r.Dispositions[:dispositions]
+	} else if theirs.Image.XXH128 != r.Image.XXH128 {
+		blind = r.Dispositions[dispositions:]
+	}
+	if err := t.withdrawBlind(r, blind); err != nil {
+		return err
+	}
 	for _, a := range theirs.Announced {
 		if err := t.announce(r, a); err != nil {
 			return err
@@ -129,12 +138,31 @@ func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places [
 		if i < 0 {
 			continue
 		}
-		if err := t.dispose(r, inspection.Disposition{
-			ID: fmt.Sprint("import-", len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: "assay", At: d.At,
-			Comment: fmt.Sprintf("decided in another database without knowledge of %s by %s", unseen[i].Kind, unseen[i].Operator),
-		}); err != nil {
+		if err := t.withdrawImported(r, d, fmt.Sprintf("%s by %s", unseen[i].Kind, unseen[i].Operator)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withdrawBlind withdraws each judged_good among some dispositions, unless the result's image is good by itself.
+func (t *tx) withdrawBlind(r *row, blind []inspection.Disposition) error {
+	bad := slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
+		return j.Verdict != inspection.Pass && j.Reason != inspection.ReasonSourceGap
+	})
+	for _, d := range inspection.Standing(r.Dispositions) {
+		if bad && d.Kind == inspection.JudgedGood && slices.Contains(blind, d) {
+			if err := t.withdrawImported(r, d, "the image"); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (t *tx) withdrawImported(r *row, d inspection.Disposition, unseen string) error {
+	return t.dispose(r, inspection.Disposition{
+		ID: fmt.Sprint("import-", len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: automatic, At: d.At,
+		Comment: "decided in another database without knowledge of " + unseen,
+	})
 }

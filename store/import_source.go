@@ -135,7 +135,7 @@ func (src *source) frames(ctx context.Context, terms string, args ...any) ([]*ro
 
 // runs calls fn with everything that the source has recorded.
 func (src *source) runs(ctx context.Context, fn func(sourceRun) error) error {
-	rows, err := src.own.db.QueryContext(ctx, "SELECT "+partColumns+" FROM parts p ORDER BY "+importOrder) //nolint:sqlclosecheck // each closes it
+	rows, err := src.own.db.QueryContext(ctx, "SELECT "+partColumns+" FROM parts p ORDER BY "+importOrder)
 	if err != nil {
 		return err
 	}

@@ -120,6 +120,10 @@ func TestImportedPassHidesNoFail(t *testing.T) {
 		ahead(from("other", shot(99, "CLOCK", "2", pass))), shot(50, "MOVED", "2", pass), shot(6, "DISPUTED", "1", fail),
 		ahead(shot(8, "DOUBLE", "", pass)), view("bottom", shot(1, "SPLIT", "1", pass)), view("bottom", shot(2, "SPLIT-BAD", "1", fail)),
 		shot(11, "", "n", pass), shot(12, "", "n", fail), shot(13, "ANNOUNCED", "1", pass))
+	gap := inspection.Drop{Key: storetest.Key(14), First: 14, Last: 14, Serial: "UNSEEN", Reason: "buffer_full"}
+	record(t, a.s, inspection.Entry{Key: gap.Key, Drop: &gap})
+	decide(t, a.s, 14, inspection.JudgedGood)
+	record(t, b.s, shot(14, "UNSEEN", "", fail))
 	decide(t, a.s, 6, inspection.JudgedBad)
 	decide(t, b.s, 6, inspection.JudgedGood)
 	for _, dirs := range [][]string{{a.dir, b.dir}, {b.dir, a.dir}} {
@@ -127,7 +131,7 @@ func TestImportedPassHidesNoFail(t *testing.T) {
 		record(t, s, from("here", shot(1, "FAILED-HERE", "7", fail)), from("here", shot(2, "FAILED-THERE", "7", pass)))
 		importTwice(t, s, dirs...)
 		wantPassage(t, s, true, "GOOD", "REPAIRED", "MOVED", "SPLIT", "ANNOUNCED")
-		wantPassage(t, s, false, "OVERLAP", "CLOCK", "DISPUTED", "DOUBLE", "SPLIT-BAD", "HALF", "FAILED-HERE", "FAILED-THERE", "LATE", "NAMED")
+		wantPassage(t, s, false, "OVERLAP", "CLOCK", "DISPUTED", "DOUBLE", "SPLIT-BAD", "HALF", "FAILED-HERE", "FAILED-THERE", "LATE", "NAMED", "UNSEEN")
 		record(t, s, shot(100, "FAILED-THERE", "8", pass), shot(101, "CLOCK", "", pass), shot(102, "GOOD", "8", fail))
 		importAll(t, s, dirs...)
 		wantPassage(t, s, true, "FAILED-THERE", "CLOCK")

@@ -21,6 +21,8 @@ const (
 	defaultPeriodDays = 180
 	// heldBatch is how many new results one query of held_results looks through.
 	heldBatch = 5000
+	// cleanPause leaves the write lock to the line between two batches of deleted results.
+	cleanPause = 20 * time.Millisecond
 	// briefly makes maintenance give way to a long query or a backup, since all nodes wait behind it.
 	briefly = "SET LOCAL lock_timeout = '200ms'"
 )
@@ -144,6 +146,11 @@ func (s *Store) dropDetached(ctx context.Context) error {
 	for {
 		if id, err := s.number(ctx, "SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1"); err != nil || id == 0 {
 			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(cleanPause):
 		}
 		if err := s.w.transact(ctx, func(t *tx) error {
 			_, err := t.exec("SELECT clean_partition()")

@@ -63,7 +63,7 @@ func TestRetentionDropsWholeParts(t *testing.T) {
 	a := newAgingNode(t, db, "a", store.ImagesConfig{ResultDays: 80})
 	b := newAgingNode(t, db, "b", store.ImagesConfig{Bucket: s3.cfg})
 	const pass, fail = inspection.Pass, inspection.Fail
-	late, tooLate := shot(1, "LATE", "0", pass), shot(2, "OLD", "0", pass)
+	tooLate := shot(2, "OLD", "0", pass)
 	tooLate.Frame.Capture.Age = 100 * aDay
 	b.keep(3, "OLD", fail)
 	b.syncBucket()
@@ -71,8 +71,9 @@ func TestRetentionDropsWholeParts(t *testing.T) {
 	record(t, a.s, shot(4, "OLD-GOOD", "1", pass), shot(5, "SPLIT", "1", pass), shot(6, "SPLIT", "1", fail),
 		shot(7, "", "unread", pass), shot(8, "", "unread", fail), shot(9, "LATE", "1", fail), shot(10, "REPAIRED", "1", fail))
 	a.age(10, 8)
+	late := shot(20, "LATE", "0", pass)
 	late.Part.Views = []string{"top", "bottom"} // incomplete, so that the old FAIL is not written again
-	late.Frame.View = "bottom"
+	late.Frame.View, late.Frame.Capture.Doubt = "bottom", aDay
 	record(t, a.s, late, shot(11, "SPLIT", "1", pass), shot(12, "", "unread", pass), shot(13, "REPAIRED", "2", pass),
 		shot(14, "NEW", "1", pass))
 	a.age(79, 13)

@@ -113,7 +113,7 @@ BEGIN
         RETURN;
     END IF;
     EXECUTE format($q$
-        WITH batch AS MATERIALIZED (SELECT * FROM results_%s WHERE n > $1 ORDER BY n LIMIT 500),
+        WITH batch AS MATERIALIZED (SELECT * FROM results_%s WHERE n > $1 ORDER BY n LIMIT 100),
         gone AS MATERIALIZED (SELECT * FROM batch b WHERE (SELECT n FROM results WHERE n = b.n) IS NULL),
         keys AS (DELETE FROM frame_keys WHERE id = ANY (ARRAY(SELECT id FROM gone))),
         aside AS (DELETE FROM set_aside WHERE part = ANY (ARRAY(SELECT id FROM gone))),
