@@ -10,6 +10,8 @@ import (
 
 // Config bounds the desk and sets its clock.
 type Config struct {
+	// Now dates results. nil means time.Now.
+	Now func() time.Time
 	// Node is the name written into judgements that the desk itself makes.
 	Node string
 	// InFlight is how many frames may be judged at the same time, late ones included: each holds its image bytes.

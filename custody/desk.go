@@ -85,6 +85,9 @@ func New(cfg Config, engine inspection.Inspector, store Store, images Images, lo
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
 	d := &Desk{
 		cfg: cfg, engine: engine, store: store, images: images, log: log, m: newMetrics(reg),
 		reserve: newReserve(cfg.CommitReserve), told: newLedger(cfg.Unrecorded), keeper: newKeeper(cfg.KeepSimulated),

@@ -153,7 +153,7 @@ func (d *Desk) judgeAndRecord(f *flight, rec inspection.Result) {
 	effect := answerable(rec)
 	frame := &f.job.Frame
 	info := d.keeper.image(f, effect, j.Reason)
-	received := time.Now().Add(-time.Since(f.job.Received)).Round(0)
+	received := d.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
 		Key: frame.Key, Frame: frame, Received: received, Image: info, Judgement: &j, Simulated: frame.Simulated,
 		Part: f.job.Recipe.PartSpec(),
@@ -182,6 +182,13 @@ func (d *Desk) judgeAndRecord(f *flight, rec inspection.Result) {
 func (d *Desk) recorded(f *flight, rec inspection.Result) {
 	known := rec.Image.XXH128
 	if known == "" || known == f.xxh128 {
+		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && known != "" && f.image != nil {
+			// In a shared database: the node that recorded it may have died before it wrote the file.
+			d.images.Keep(Picture{
+				ID: rec.ID, Key: rec.Frame.Key, Received: rec.Received, Verdict: rec.Effective.Verdict,
+				Simulated: rec.Frame.Simulated, Info: rec.Image, Data: f.image,
+			})
+		}
 		d.conclude(f, rec, true)
 		return
 	}

@@ -25,6 +25,7 @@ type Capture struct {
 	Doubt    time.Duration // it may be older by this much
 	Host     string        // the sender's network address, without port
 	Conflict Conflict
+	Order    Instant // Since of the job order that gave the frame its recipe; 0: none did
 }
 
 // Conflict says whether another camera claimed the same line, station and view when a frame came.
@@ -37,7 +38,7 @@ const (
 	ConflictSession          // only their sessions
 )
 
-// CaptureTime is a Capture on a store's timeline: Earliest <= Taken <= Latest <= Received.
+// CaptureTime is a Capture on a store's timeline.
 type CaptureTime struct {
 	Earliest, Latest Instant // bounds of the moment at which the image was taken
 	Taken            Instant // the best estimate; it groups frames into runs and never orders them
@@ -48,4 +49,14 @@ type CaptureTime struct {
 type SendTime struct {
 	Monotonic time.Duration // from any origin that stays the same while the connection lasts
 	Wall      time.Time
+}
+
+// CameraConn is one connection of a camera to a node.
+type CameraConn struct {
+	ID     uint64   // counts the node's connections, from 1
+	Key    FrameKey // without Seq
+	Host   string
+	Since  time.Time // by the node's monotonic clock
+	Views  []string  // of which it sent frames that were not simulated, sorted
+	Closed bool
 }

@@ -18,6 +18,7 @@ const (
 	RefusalRecipe       Refusal = "RECIPE"        // it was judged by another recipe
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
 	RefusalIncomplete   Refusal = "INCOMPLETE"    // a view is missing
+	RefusalInDoubt      Refusal = "IN_DOUBT"      // it is good, but a node may know better than the shared database
 )
 
 // Passage is the answer to whether a part may move on. The zero value is no.
@@ -87,6 +88,8 @@ func passageByVerdict(latest *Part) Passage {
 		return refuse(RefusalIncomplete, "the part is not complete")
 	case latest.Verdict != Pass:
 		return refuse(RefusalVerdict, "the part is %s", latest.Verdict)
+	case latest.InDoubt != "":
+		return refuse(RefusalInDoubt, "%s", latest.InDoubt)
 	}
 	return Passage{Yes: true, Why: "the part is PASS"}
 }

@@ -87,9 +87,3 @@ func (o *JobOrder) CleanNames() {
 		*s = CleanName(*s)
 	}
 }
-
-// Supersedes reports whether o is a later order for the same station than other. Of two that were given at the same time to two nodes, every
-// node chooses the same one.
-func (o JobOrder) Supersedes(other JobOrder) bool {
-	return cmp.Or(cmp.Compare(o.Count, other.Count), o.At.Compare(other.At), cmp.Compare(o.By, other.By), cmp.Compare(o.Peer, other.Peer)) > 0
-}

@@ -46,6 +46,7 @@ type Part struct {
 	Closed   bool        // it is not complete, and no more is waited for
 	Restored bool        // the run began before a restore and was not released; set for the interlock only
 	Replaced bool        // another run decides: a later one, or a worse one that may be later
+	InDoubt  string      // why a node may know better than the shared database, with the remedy; set for the interlock only
 	Asked    []string    // the views that the frames' recipes ask for
 	Views    []ViewTally // those that are there, in the order of their coming
 

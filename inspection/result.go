@@ -155,6 +155,7 @@ type Entry struct {
 	Key          FrameKey
 	Frame        *Frame // a new result; Image.Data is not written here
 	Received     time.Time
+	At           CaptureTime // zero: the store works it out from Frame.Capture
 	Image        ImageInfo
 	Judgement    *Judgement
 	Announcement *Announcement

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/server/cameras"
 )
 
@@ -20,20 +22,22 @@ func (n *Node) openCameras(ctx context.Context) error {
 // saveClockOffsets keeps what was learned of the cameras' clocks, so that an old image is known as one after a restart.
 func (n *Node) saveClockOffsets(ctx context.Context) error {
 	unsaved := n.cameras.UnsavedOffsets()
-	if len(unsaved) == 0 {
+	if len(unsaved) > 0 {
+		if err := n.store.SaveClockOffsets(ctx, unsaved); err != nil {
+			return err
+		}
+	} else if n.journal == nil { // else another node may have learned one
 		return nil
 	}
-	if err := n.store.SaveClockOffsets(ctx, unsaved); err != nil {
-		return err
-	}
-	n.cameras.LoadOffsets(unsaved)
-	return nil
+	offsets, err := n.store.ClockOffsets(ctx)
+	n.cameras.LoadOffsets(offsets)
+	return err
 }
 
 // cameraWarnings names cameras and code readers that put parts in doubt.
 func (n *Node) cameraWarnings(ctx context.Context) []string {
 	serials, err := n.store.SerialWarnings(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, inspection.ErrNotReady) { // the journal warns of that
 		serials = []string{err.Error()}
 	}
 	return append(n.cameras.Warnings(), serials...)

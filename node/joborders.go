@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -14,8 +15,6 @@ import (
 // jobOrders knows what each station works on. In a cluster all nodes know it alike, because a camera may turn to any of them.
 type jobOrders struct {
 	store *store.Store
-
-	writing sync.Mutex // held from the reading of a count until the order with the next one is on disk
 
 	mu      sync.RWMutex
 	history map[station][]inspection.JobOrder // the latest first
@@ -64,36 +63,55 @@ func (j *jobOrders) Changed() <-chan struct{} {
 	return j.changed
 }
 
-// take puts orders into force that are later than what holds.
+// take adds orders to those that are known.
 func (j *jobOrders) take(orders []inspection.JobOrder) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, o := range orders {
 		at := station{o.Line, o.Station}
-		if known := j.history[at]; len(known) == 0 || o.Supersedes(known[0]) {
-			j.history[at] = slices.Insert(known[:min(len(known), orderHistory-1)], 0, o)
+		known := j.history[at]
+		i, found := slices.BinarySearchFunc(known, o, func(a, b inspection.JobOrder) int { return cmp.Compare(b.Since, a.Since) })
+		if !found {
+			j.history[at] = slices.Insert(known, i, o)[:min(len(known)+1, orderHistory)]
 		}
 	}
 	close(j.changed)
 	j.changed = make(chan struct{})
 }
 
-// SetOrder implements server.JobOrders.
-func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
-	err := j.set(ctx, &o)
-	return o, err
+// follow reads the orders that other nodes record, before they take effect, until ctx ends. While the database is
+// away the known ones hold; the journal reports that.
+func (j *jobOrders) follow(ctx context.Context) {
+	for known := ""; ; {
+		if version, err := j.store.JobOrdersVersion(ctx); err == nil && version != known {
+			if orders, err := j.store.JobOrders(ctx, orderHistory); err == nil {
+				known = version
+				j.take(orders)
+			}
+		}
+		select {
+		case <-time.After(store.OrderLead / 4):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
-func (j *jobOrders) set(ctx context.Context, o *inspection.JobOrder) error {
-	j.writing.Lock()
-	defer j.writing.Unlock()
-	o.Count, o.At = j.Order(o.Line, o.Station).Count+1, time.Now().UTC().Truncate(time.Microsecond) // as it is kept
-	o.Since = j.store.Now()
-	if err := j.store.RecordJobOrders(ctx, *o); err != nil {
-		return err
+// SetOrder implements server.JobOrders.
+func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
+	o, err := j.store.AddJobOrder(ctx, o)
+	if err != nil {
+		return o, err
 	}
-	j.take([]inspection.JobOrder{*o})
-	return nil
+	j.take([]inspection.JobOrder{o})
+	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // and a little longer, for the error of the nodes' clocks
+		select {
+		case <-time.After(min(wait, store.OrderLead) + store.OrderLead/10):
+		case <-ctx.Done():
+			return o, context.Cause(ctx)
+		}
+	}
+	return o, nil
 }
 
 // OrdersOf implements server.JobOrders.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,7 +41,7 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 	}
 	var err error
 	var notKept string
-	if s.Storage, notKept, err = n.storage(ctx); err != nil {
+	if s.Storage, notKept, err = n.storage(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) { // the journal takes frames
 		s.Reasons = append(s.Reasons, err.Error())
 	}
 	if s.Storage.Full {
@@ -56,6 +57,7 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 		s.Warnings = append(s.Warnings, n.members.Rejected()...)
 	}
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
+	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
 	s.Frames, s.DeadlineMisses = n.frames()
 	s.Ready = len(s.Reasons) == 0
 	return s

@@ -23,6 +23,9 @@ func (g *clusterService) ListMembers(ctx context.Context, _ *assayv1.ListMembers
 func (s *Server) members(ctx context.Context) *assayv1.ListMembersResponse {
 	ready, differences := s.deps.Cluster.Compare(ctx)
 	resp := &assayv1.ListMembersResponse{Warnings: s.deps.Cluster.Warnings(), Differences: differences}
+	if s.deps.Leases != nil {
+		resp.Warnings = append(resp.Warnings, s.deps.Leases.Warnings(ctx)...)
+	}
 	for _, m := range s.deps.Cluster.Members() {
 		out := &assayv1.Member{Name: m.Name, Grpc: m.GRPC, Http: m.HTTP, Version: m.Version, Draining: m.Draining, Ready: ready[m.Name]}
 		if !m.Heard.IsZero() {

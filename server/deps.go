@@ -367,6 +367,7 @@ type Recording struct{ DiskRefuses, DatabaseAway bool }
 // Deps are the rooms behind the door. All are required but Certificates, Page, Log, Registerer and Gatherer: without them other
 // machines cannot call, and there is no page for people, no log, and no metrics.
 type Deps struct {
+	Leases       Leases            // may be nil
 	Cameras      *cameras.Registry // nil: one that nobody else looks at
 	Desk         Desk
 	Recording    func() Recording // must not wait; nil: the node always records

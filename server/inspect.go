@@ -174,7 +174,7 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	f.Capture = st.camera.Capture(f, proto.ToSendTime(h.GetSent()), received)
 	order, doubt := st.srv.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture)
 	if f.Recipe = cmp.Or(f.Recipe, st.recipe); f.Recipe == "" {
-		job.OrderDoubt = doubt
+		job.OrderDoubt, f.Capture.Order = doubt, order.Since
 	}
 	order.Fill(f)
 	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {

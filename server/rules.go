@@ -74,7 +74,7 @@ var rules = rulebook{
 	{access.Administer, ofNode}: {
 		"/assay.v1.AccessService/CreateKey", "/assay.v1.AccessService/ListKeys", "/assay.v1.AccessService/RevokeKey",
 		"/assay.v1.AccessService/CreateAccount", "/assay.v1.AccessService/ListAccounts", "/assay.v1.AccessService/RemoveAccount",
-		"/assay.v1.AccessService/Invite",
+		"/assay.v1.AccessService/Invite", "/assay.v1.ClusterService/Forget",
 		"/assay.v1.PartService/ReleaseParts", "POST /v1/releases",
 		"/assay.v1.CertificateService/ListCertificates", "/assay.v1.CertificateService/IssueCertificate",
 		"/assay.v1.CertificateService/RevokeCertificate", "/assay.v1.CertificateService/ReplaceCA",

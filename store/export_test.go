@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // CheckFilesForTest runs the check that follows a start, on all files, and waits for it.
@@ -62,4 +64,19 @@ func (im *Images) ExpireResultsForTest(ctx context.Context) error { return im.ex
 // NumberForTest runs a query for one integer.
 func (s *Store) NumberForTest(ctx context.Context, query string) (int64, error) {
 	return s.number(ctx, query)
+}
+
+// RegisteredForTest returns nil where the journal alone may confirm a camera's frames.
+func (j *Journal) RegisteredForTest(camera inspection.FrameKey) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.checkRegistered([]inspection.Entry{{Key: camera}})
+}
+
+// TrimForTest deletes all records that are shipped.
+func (j *Journal) TrimForTest(ctx context.Context) error {
+	j.mu.Lock()
+	shipped := j.shipped
+	j.mu.Unlock()
+	return j.file.trim(ctx, shipped, 1)
 }

@@ -58,6 +58,9 @@ func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 
 }
 
 func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (*row, error) {
+	if err := s.w.unavailable(); err != nil {
+		return nil, s.closed(err)
+	}
 	// Many a question is about something that is not there: it ends here, on one prepared look-up.
 	var there int
 	if err := from.exists.QueryRowContext(ctx, id).Scan(&there); err != nil {

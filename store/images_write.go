@@ -216,7 +216,11 @@ func (g *group) finish() {
 	if len(g.marks) == 0 {
 		return
 	}
-	if err := g.im.mark(context.Background(), g.marks); err != nil {
+	record := g.im.mark
+	if j := g.im.store.w.journal.Load(); j != nil {
+		record = j.appendMarks
+	}
+	if err := record(context.Background(), g.marks); err != nil {
 		g.im.log.Warn("images are written and not marked yet", "images", len(g.marks), "error", err)
 		return
 	}

@@ -179,8 +179,9 @@ func (im *importer) jobOrders(ctx context.Context) error {
 			im.warn("%s/%s has another job order here, which stays in force: %d of its orders are left out", station[0], station[1], len(theirs))
 			continue
 		}
-		for i := range theirs {
-			theirs[i].Since = min(theirs[i].Since, im.s.Now())
+		now := im.s.Now()
+		for i := range theirs { // Since orders them, so no two may get the same
+			theirs[i].Since = min(theirs[i].Since, now-inspection.Instant(len(theirs)-i))
 		}
 		if err := im.s.RecordJobOrders(ctx, theirs...); err != nil {
 			return err

@@ -2,56 +2,149 @@ package store
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// RecordJobOrders keeps job orders, all or none, each once.
-func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrder) error {
+// OrderLead is how long after it was given a job order takes effect in a shared database. All nodes read it meanwhile.
+const OrderLead = 500 * time.Millisecond
+
+const jobOrderColumns = "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since"
+
+// AddJobOrder records a station's next job order, and returns it with its Count, At and Since.
+func (s *Store) AddJobOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
 	err := s.w.transact(ctx, func(t *tx) error {
-		for _, o := range orders {
-			if _, err := t.exec(insertInto("job_orders", "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since")+" ON CONFLICT DO NOTHING",
-				o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected, int64(o.Since)); err != nil {
-				return err
-			}
+		last, err := readJobOrders(t.ctx, t, ordersOfStation, o.Line, o.Station, 1)
+		if err != nil {
+			return err
 		}
-		_, err := t.next() // the timeline is saved with a revision
-		return err
+		o.Count, o.At, o.Since = 1, s.cfg.Now().UTC().Truncate(time.Microsecond), s.Now()
+		if t.w.shared {
+			o.Since = o.Since.Add(OrderLead)
+		}
+		if len(last) > 0 {
+			o.Count, o.Since = last[0].Count+1, max(o.Since, last[0].Since+1)
+		}
+		if _, err := t.next(); err != nil { // the timeline is saved with a revision
+			return err
+		}
+		return t.insertJobOrders(o)
 	})
 	if err != nil {
-		return fmt.Errorf("store: record a job order: %w", err)
+		return o, fmt.Errorf("store: record a job order: %w", err)
 	}
-	return nil
+	return o, nil
 }
 
-// JobOrders returns the last n job orders of each station, the oldest first.
+// RecordJobOrders keeps job orders as they are, all or none, each once. It is for imports.
+func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrder) error {
+	return s.w.transact(ctx, func(t *tx) error { return t.insertJobOrders(orders...) })
+}
+
+// insertJobOrders writes those that are not there yet.
+func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
+	for _, o := range orders {
+		if _, err := t.exec(insertInto("job_orders", jobOrderColumns)+" ON CONFLICT DO NOTHING",
+			o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected, int64(o.Since)); err != nil {
+			return err
+		}
+	}
+	if t.w.shared && len(orders) > 0 {
+		t.orders = append(t.orders, orders...)
+		_, err = t.exec("UPDATE server SET orders = orders + 1")
+	}
+	return err
+}
+
+// JobOrdersVersion returns a text that changes whenever any node changes the job orders of a shared database.
+func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := s.w.unavailable(); err != nil {
+		return "", err
+	}
+	r, err := readServer(ctx, s.own.db)
+	return fmt.Sprint(r.generation, r.orders), err
+}
+
+// JobOrders returns the last n job orders of each station.
 func (s *Store) JobOrders(ctx context.Context, n int) ([]inspection.JobOrder, error) {
 	return s.jobOrders(ctx, "WHERE count > (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station) - ?1 ORDER BY count", n)
 }
 
+const ordersOfStation = "WHERE line = ?1 AND station = ?2 ORDER BY since DESC, count DESC LIMIT ?3"
+
 // JobOrdersOf returns the job orders of a station, the latest first, at most limit.
 func (s *Store) JobOrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error) {
-	return s.jobOrders(ctx, "WHERE line = ?1 AND station = ?2 ORDER BY count DESC, at DESC, by DESC, peer DESC LIMIT ?3", line, station, limit)
+	return s.jobOrders(ctx, ordersOfStation, line, station, limit)
 }
 
 func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (orders []inspection.JobOrder, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since FROM job_orders o "+terms, args...)
-		if err != nil {
-			return err
-		}
-		return each(rows, func() error {
-			var o inspection.JobOrder
-			err := rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since)
-			if err == nil {
-				orders = append(orders, o)
-			}
-			return err
-		})
+	err = s.snapshot(ctx, s.own, func(q querier) (err error) {
+		orders, err = readJobOrders(ctx, q, terms, args...)
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: read job orders: %w", err)
 	}
 	return orders, nil
+}
+
+func readJobOrders(ctx context.Context, q querier, terms string, args ...any) ([]inspection.JobOrder, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (o inspection.JobOrder, err error) {
+		err = rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since)
+		return o, err
+	}, "SELECT "+jobOrderColumns+" FROM job_orders o "+terms, args...)
+}
+
+// laterOrders selects the job orders of a station that follow the one which a frame got its recipe from.
+type laterOrders struct {
+	line, station string
+	after         inspection.Instant
+}
+
+func laterThanKnown(f *inspection.Frame) laterOrders {
+	return laterOrders{f.Key.Line, f.Key.Station, f.Capture.Order}
+}
+
+func readLaterOrders(ctx context.Context, q querier, l laterOrders) ([]inspection.JobOrder, error) {
+	return readJobOrders(ctx, q, "WHERE line = ?1 AND station = ?2 AND since > ?3", l.line, l.station, int64(l.after))
+}
+
+// checkOrders makes frames UNDETERMINED whose node had not heard of a changeover, because it was cut off.
+func (t *tx) checkOrders(items []item) (err error) {
+	later := map[laterOrders][]inspection.JobOrder{}
+	for _, it := range items {
+		f := it.Frame
+		if f == nil || f.Capture.Order == 0 {
+			continue
+		}
+		key := laterThanKnown(f)
+		if _, read := later[key]; !read {
+			if later[key], err = readLaterOrders(t.ctx, t, key); err != nil {
+				return err
+			}
+		}
+		i := slices.IndexFunc(later[key], func(o inspection.JobOrder) bool {
+			return o.Since <= it.At.Latest && o.Recipe != "" && o.Recipe != f.Recipe
+		})
+		if i < 0 {
+			continue
+		}
+		rule, err := prepareOne(&inspection.Entry{Key: it.Key, Judgement: &inspection.Judgement{
+			Role: inspection.RoleLate, Source: inspection.SourceRule, Reason: inspection.ReasonChangeover, Node: it.Judgement.Node, At: it.Judgement.At,
+			Detail: fmt.Sprintf("the node had not heard of the changeover to recipe %q: measure the part again", later[key][i].Recipe),
+		}})
+		if err == nil {
+			err = t.apply(&rule, it.Received)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -24,18 +24,14 @@ type member struct {
 	imported bool // the importer finds its part, and its capture time is unknown
 }
 
-// member describes an entry's frame. One that says nothing of its capture was taken when it was received.
+// member describes an entry's frame.
 func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
 	if it.imported {
 		return member{frame: f, received: receivedAt(it.Received, now), imported: true, at: inspection.CaptureTime{Latest: t.w.timeline.now()}}
 	}
-	capture := f.Capture
-	if capture.Received.IsZero() {
-		capture.Received = cmp.Or(it.Received, time.Now())
-	}
 	return member{
 		frame: f, spec: it.Part, judged: it.Judgement, xxh128: it.Image.XXH128, received: receivedAt(it.Received, now),
-		at: t.w.timeline.Load().place(capture), inferred: it.inferred,
+		at: t.w.timeline.Load().placeEntry(it.Entry), inferred: it.inferred,
 	}
 }
 

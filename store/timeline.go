@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,7 +25,9 @@ type timeline struct{ atomic.Pointer[clockSync] }
 type clockSync struct {
 	local  time.Time
 	at     inspection.Instant
-	epochs []epoch // the newest first
+	slack  time.Duration // at may be off by this much; 0 where the timeline is this process's own
+	wall   time.Time     // by a shared database's clock
+	epochs []epoch       // the newest first
 }
 
 // epoch begins where no monotonic clock connects the timeline with its past, as after a restart.
@@ -49,6 +52,8 @@ func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
 	received := c.instant(of.Received)
 	taken := received.Add(-of.Age)
 	at := inspection.CaptureTime{Earliest: taken.Add(-of.Doubt), Taken: taken, Latest: taken, Received: received}
+	slack := c.slackAt(of.Received)
+	at.Earliest, at.Latest = at.Earliest.Add(-slack), at.Latest.Add(slack)
 	if len(c.epochs) > 0 { // the interruption may have been much longer than its gap
 		at.Latest, at.Received = max(at.Latest, c.epochs[0].start), max(at.Received, c.epochs[0].start)
 	}
@@ -64,11 +69,28 @@ func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
 	return at
 }
 
+// placeEntry returns an entry's capture time. One that says nothing of it was taken when it was received.
+func (c *clockSync) placeEntry(e *inspection.Entry) inspection.CaptureTime {
+	switch {
+	case e.At != inspection.CaptureTime{}:
+		return e.At
+	case e.Frame != nil && !e.Frame.Capture.Received.IsZero():
+		return c.place(e.Frame.Capture)
+	}
+	exact := *c
+	exact.slack = 0
+	return exact.place(inspection.Capture{Received: cmp.Or(e.Received, time.Now())})
+}
+
 // firstInstant is the least at which a new timeline begins: ages must have room before it, also on a PC in 1970.
 const firstInstant = inspection.Instant(1 << 50)
 
 // resumeTimeline goes on after the last instant that was recorded.
 func (s *Store) resumeTimeline(ctx context.Context) error {
+	if s.cfg.shared() {
+		_, err := s.syncClock(ctx)
+		return err
+	}
 	sync := &clockSync{local: time.Now()}
 	wall := s.cfg.Now()
 	err := s.snapshot(ctx, s.own, func(q querier) error {
@@ -115,12 +137,14 @@ func readEpochs(ctx context.Context, q querier) (epochs []epoch, err error) {
 	return epochs, err
 }
 
+const insertEpoch = "INSERT INTO epochs (start, gap_ns) VALUES (?1, ?2) ON CONFLICT DO NOTHING"
+
 // writeEpoch records this start's epoch with its first change: a node must be able to start on a full disk.
 func (t *tx) writeEpoch() error {
 	if !t.w.newEpoch {
 		return nil
 	}
 	e := t.w.timeline.Load().epochs[0]
-	_, err := t.exec("INSERT INTO epochs (start, gap_ns) VALUES (?1, ?2) ON CONFLICT DO NOTHING", int64(e.start), int64(e.gap))
+	_, err := t.exec(insertEpoch, int64(e.start), int64(e.gap))
 	return err
 }

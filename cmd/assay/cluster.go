@@ -64,7 +64,33 @@ func (a *app) clusterCommand() *cobra.Command {
 			})
 		},
 	}))
+	cmd.AddCommand(a.forgetCommand())
 	return cmd
+}
+
+func (a *app) forgetCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "forget {NODE | LINE/STATION/CAMERA}",
+		Short: "Stop waiting for a node or a camera that is gone for good",
+		Long: "A node that died may have results that the shared database lacks, so earlier parts of its stations are IN_DOUBT.\n" +
+			"Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL was only on that node passes\n" +
+			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + asksOnly,
+		Example: "  assay cluster forget node-b\n  assay cluster forget line-1/aoi/top",
+		Args:    args(1, 1, "a node or a camera"),
+		RunE: func(cmd *cobra.Command, names []string) error {
+			return with(a, cmd, "forget "+names[0], assayv1.NewClusterServiceClient, func(ctx context.Context, c assayv1.ClusterServiceClient) error {
+				resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0]})
+				switch {
+				case err != nil:
+					return err
+				case a.json:
+					return a.printProto(resp)
+				}
+				fmt.Fprintf(a.out, "Forgot %s: no part waits for it any more.\n", names[0])
+				return nil
+			})
+		},
+	}
 }
 
 func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {

@@ -31,6 +31,9 @@ type Registry struct {
 	mu      sync.Mutex
 	cameras map[inspection.CameraName]*camera
 	views   map[viewKey]*view
+	lastID  uint64
+	closed  []closedConn
+	remote  map[viewKey][]*Conn
 }
 
 type camera struct {
@@ -48,6 +51,7 @@ type sender struct{ camera, host string }
 func (s sender) String() string { return s.camera + " at " + cmp.Or(s.host, "this machine") }
 
 type view struct {
+	key        viewKey
 	conns      []*Conn
 	lastSender sender
 	lastFrame  map[sender]time.Time
@@ -64,6 +68,8 @@ func NewRegistry(shared []string, now func() time.Time) *Registry {
 // Conn is one connection of a camera.
 type Conn struct {
 	registry *Registry
+	id       uint64
+	since    time.Time
 	key      inspection.FrameKey
 	sender   sender
 	camera   *camera
@@ -82,6 +88,8 @@ func (r *Registry) Connect(key inspection.FrameKey, host string, sent *inspectio
 		maps.DeleteFunc(r.views, func(_ viewKey, v *view) bool { return len(v.conns) == 0 })
 	}
 	c := &Conn{registry: r, key: key, sender: sender{key.Camera, host}, camera: r.camera(key.CameraName()), views: map[string]*view{}}
+	r.lastID++
+	c.id, c.since = r.lastID, time.Now()
 	c.camera.conns = append(c.camera.conns, c)
 	if sent != nil {
 		c.transit.delay(sent.Monotonic, time.Now())
@@ -112,6 +120,9 @@ func (c *Conn) Namesake() (session, host string) {
 func (c *Conn) Close() {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
+	if r := c.registry; len(c.views) > 0 {
+		r.closed = append(r.closed[max(0, len(r.closed)+1-maxClosed):], closedConn{c.describe(), time.Now()})
+	}
 	this := func(other *Conn) bool { return other == c }
 	c.camera.conns = slices.DeleteFunc(c.camera.conns, this)
 	for _, v := range c.views {
@@ -145,9 +156,6 @@ func (c *Conn) Capture(f *inspection.Frame, sent *inspection.SendTime, received 
 // Claim notes that the camera sent an image of a view, and reports whether another camera claims that view too.
 func (c *Conn) Claim(name string) inspection.Conflict {
 	r := c.registry
-	if slices.Contains(r.shared, c.key.Line+"/"+c.key.Station) {
-		return inspection.NoConflict
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v, now := c.view(name), time.Now()
@@ -159,7 +167,7 @@ func (c *Conn) Claim(name string) inspection.Conflict {
 		}
 	}
 	v.lastSender, v.lastFrame[c.sender] = c.sender, now
-	conflict, _ := v.conflict(c.sender, c.key.Session)
+	conflict, _ := r.conflict(v, c.sender, c.key.Session)
 	return conflict
 }
 
@@ -170,7 +178,7 @@ func (c *Conn) view(name string) *view {
 	if c.views[name] == nil {
 		all, key := c.registry.views, viewKey{c.key.Line, c.key.Station, name}
 		if all[key] == nil {
-			all[key] = &view{lastFrame: map[sender]time.Time{}}
+			all[key] = &view{key: key, lastFrame: map[sender]time.Time{}}
 		}
 		all[key].conns = append(all[key].conns, c)
 		c.views[name] = all[key]
@@ -179,12 +187,16 @@ func (c *Conn) view(name string) *view {
 }
 
 // conflict holds one session against the others of the view, and names who is involved.
-func (v *view) conflict(of sender, session string) (conflict inspection.Conflict, who []string) {
-	for _, other := range v.conns {
+func (r *Registry) conflict(v *view, of sender, session string) (conflict inspection.Conflict, who []string) {
+	if slices.Contains(r.shared, v.key.line+"/"+v.key.station) {
+		return inspection.NoConflict, nil
+	}
+	for _, other := range append(slices.Clip(v.conns), r.remote[v.key]...) {
 		switch {
+		case session == "" || other.key.Session == session && other.sender.camera == of.camera: // nobody is here, or itself
 		case other.sender != of:
 			conflict, who = max(conflict, inspection.ConflictCamera), append(who, of.String(), other.sender.String())
-		case other.key.Session != session:
+		default:
 			conflict = inspection.ConflictSession
 			who = append(who, fmt.Sprintf("%s (session %s)", of, session), fmt.Sprintf("%s (session %s)", of, other.key.Session))
 		}
@@ -204,7 +216,7 @@ func (r *Registry) Warnings() (warnings []string) {
 		if len(v.conns) > 0 {
 			one = v.conns[0]
 		}
-		if _, who := v.conflict(one.sender, one.key.Session); len(who) > 0 {
+		if _, who := r.conflict(v, one.sender, one.key.Session); len(who) > 0 {
 			slices.Sort(who)
 			warnings = append(warnings, fmt.Sprintf("several cameras claim view %q of %s/%s: %s. A PASS of one does not replace a FAIL of another: "+
 				"give each its own station or view, or list %[2]s/%[3]s in parts.shared_stations if they belong together",
@@ -240,8 +252,11 @@ func (r *Registry) LoadOffsets(offsets map[inspection.CameraName]time.Duration) 
 	defer r.mu.Unlock()
 	for name, offset := range offsets {
 		c := r.camera(name)
-		if c.saved = &offset; c.clock.base.node.IsZero() {
+		if c.clock.base.node.IsZero() {
 			c.clock.known, c.clock.offset = true, offset
+		} else if len(c.conns) == 0 && c.saved != nil && *c.saved != offset && offset != c.clock.offset { // it is at another node now
+			c.clock = wallClock{known: true, offset: offset}
 		}
+		c.saved = &offset
 	}
 }

@@ -22,6 +22,87 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ForgetRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A node's name, or LINE/STATION/CAMERA.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetRequest) Reset() {
+	*x = ForgetRequest{}
+	mi := &file_assay_v1_members_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetRequest) ProtoMessage() {}
+
+func (x *ForgetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_members_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetRequest.ProtoReflect.Descriptor instead.
+func (*ForgetRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ForgetRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ForgetResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetResponse) Reset() {
+	*x = ForgetResponse{}
+	mi := &file_assay_v1_members_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetResponse) ProtoMessage() {}
+
+func (x *ForgetResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_members_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetResponse.ProtoReflect.Descriptor instead.
+func (*ForgetResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{1}
+}
+
 type ListMembersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -30,7 +111,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_assay_v1_members_proto_msgTypes[0]
+	mi := &file_assay_v1_members_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -42,7 +123,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_members_proto_msgTypes[0]
+	mi := &file_assay_v1_members_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -55,7 +136,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_members_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{2}
 }
 
 type ListMembersResponse struct {
@@ -71,7 +152,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_assay_v1_members_proto_msgTypes[1]
+	mi := &file_assay_v1_members_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -83,7 +164,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_members_proto_msgTypes[1]
+	mi := &file_assay_v1_members_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -96,7 +177,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_members_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -143,7 +224,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_assay_v1_members_proto_msgTypes[2]
+	mi := &file_assay_v1_members_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -155,7 +236,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_members_proto_msgTypes[2]
+	mi := &file_assay_v1_members_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -168,7 +249,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_assay_v1_members_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Member) GetName() string {
@@ -244,7 +325,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_assay_v1_members_proto_msgTypes[3]
+	mi := &file_assay_v1_members_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -256,7 +337,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_members_proto_msgTypes[3]
+	mi := &file_assay_v1_members_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -269,7 +350,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_assay_v1_members_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Load) GetWaiting() uint32 {
@@ -323,7 +404,7 @@ type MemberMeta struct {
 
 func (x *MemberMeta) Reset() {
 	*x = MemberMeta{}
-	mi := &file_assay_v1_members_proto_msgTypes[4]
+	mi := &file_assay_v1_members_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -335,7 +416,7 @@ func (x *MemberMeta) String() string {
 func (*MemberMeta) ProtoMessage() {}
 
 func (x *MemberMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_members_proto_msgTypes[4]
+	mi := &file_assay_v1_members_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -348,7 +429,7 @@ func (x *MemberMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberMeta.ProtoReflect.Descriptor instead.
 func (*MemberMeta) Descriptor() ([]byte, []int) {
-	return file_assay_v1_members_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_members_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MemberMeta) GetStore() string {
@@ -411,7 +492,10 @@ var File_assay_v1_members_proto protoreflect.FileDescriptor
 
 const file_assay_v1_members_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\"\x14\n" +
+	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\"#\n" +
+	"\rForgetRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x10\n" +
+	"\x0eForgetResponse\"\x14\n" +
 	"\x12ListMembersRequest\"\x7f\n" +
 	"\x13ListMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.assay.v1.MemberR\amembers\x12\x1a\n" +
@@ -440,9 +524,10 @@ const file_assay_v1_members_proto_rawDesc = "" +
 	"\bprotocol\x18\b \x01(\rR\bprotocol\x12\x1a\n" +
 	"\bdatabase\x18\t \x01(\tR\bdatabase\x12\x1a\n" +
 	"\bdraining\x18\x06 \x01(\bR\bdraining\x12\x14\n" +
-	"\x05ready\x18\a \x01(\fR\x05readyJ\x04\b\x05\x10\x062\\\n" +
+	"\x05ready\x18\a \x01(\fR\x05readyJ\x04\b\x05\x10\x062\x99\x01\n" +
 	"\x0eClusterService\x12J\n" +
-	"\vListMembers\x12\x1c.assay.v1.ListMembersRequest\x1a\x1d.assay.v1.ListMembersResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\vListMembers\x12\x1c.assay.v1.ListMembersRequest\x1a\x1d.assay.v1.ListMembersResponse\x12;\n" +
+	"\x06Forget\x12\x17.assay.v1.ForgetRequest\x1a\x18.assay.v1.ForgetResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_members_proto_rawDescOnce sync.Once
@@ -456,24 +541,28 @@ func file_assay_v1_members_proto_rawDescGZIP() []byte {
 	return file_assay_v1_members_proto_rawDescData
 }
 
-var file_assay_v1_members_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_assay_v1_members_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_assay_v1_members_proto_goTypes = []any{
-	(*ListMembersRequest)(nil),  // 0: assay.v1.ListMembersRequest
-	(*ListMembersResponse)(nil), // 1: assay.v1.ListMembersResponse
-	(*Member)(nil),              // 2: assay.v1.Member
-	(*Load)(nil),                // 3: assay.v1.Load
-	(*MemberMeta)(nil),          // 4: assay.v1.MemberMeta
-	(*durationpb.Duration)(nil), // 5: google.protobuf.Duration
+	(*ForgetRequest)(nil),       // 0: assay.v1.ForgetRequest
+	(*ForgetResponse)(nil),      // 1: assay.v1.ForgetResponse
+	(*ListMembersRequest)(nil),  // 2: assay.v1.ListMembersRequest
+	(*ListMembersResponse)(nil), // 3: assay.v1.ListMembersResponse
+	(*Member)(nil),              // 4: assay.v1.Member
+	(*Load)(nil),                // 5: assay.v1.Load
+	(*MemberMeta)(nil),          // 6: assay.v1.MemberMeta
+	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
 }
 var file_assay_v1_members_proto_depIdxs = []int32{
-	2, // 0: assay.v1.ListMembersResponse.members:type_name -> assay.v1.Member
-	3, // 1: assay.v1.Member.load:type_name -> assay.v1.Load
-	5, // 2: assay.v1.Member.load_age:type_name -> google.protobuf.Duration
-	5, // 3: assay.v1.Load.wait:type_name -> google.protobuf.Duration
-	0, // 4: assay.v1.ClusterService.ListMembers:input_type -> assay.v1.ListMembersRequest
-	1, // 5: assay.v1.ClusterService.ListMembers:output_type -> assay.v1.ListMembersResponse
-	5, // [5:6] is the sub-list for method output_type
-	4, // [4:5] is the sub-list for method input_type
+	4, // 0: assay.v1.ListMembersResponse.members:type_name -> assay.v1.Member
+	5, // 1: assay.v1.Member.load:type_name -> assay.v1.Load
+	7, // 2: assay.v1.Member.load_age:type_name -> google.protobuf.Duration
+	7, // 3: assay.v1.Load.wait:type_name -> google.protobuf.Duration
+	2, // 4: assay.v1.ClusterService.ListMembers:input_type -> assay.v1.ListMembersRequest
+	0, // 5: assay.v1.ClusterService.Forget:input_type -> assay.v1.ForgetRequest
+	3, // 6: assay.v1.ClusterService.ListMembers:output_type -> assay.v1.ListMembersResponse
+	1, // 7: assay.v1.ClusterService.Forget:output_type -> assay.v1.ForgetResponse
+	6, // [6:8] is the sub-list for method output_type
+	4, // [4:6] is the sub-list for method input_type
 	4, // [4:4] is the sub-list for extension type_name
 	4, // [4:4] is the sub-list for extension extendee
 	0, // [0:4] is the sub-list for field type_name
@@ -490,7 +579,7 @@ func file_assay_v1_members_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_members_proto_rawDesc), len(file_assay_v1_members_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1084,7 +1084,7 @@ type MayPassResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Nothing but true means yes.
 	Yes bool `protobuf:"varint,1,opt,name=yes,proto3" json:"yes,omitempty"`
-	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT or INCOMPLETE; empty with yes.
+	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty with yes.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The same in a sentence for a person.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`

@@ -370,6 +370,58 @@ CREATE TABLE camera_clocks (
     PRIMARY KEY (line, station, camera)
 );
 
+-- The tables of ADR 0028. Their times are on the timeline (inspection.Instant).
+CREATE TABLE server (
+    one          BIGINT PRIMARY KEY CHECK (one = 1),
+    protocol     BIGINT NOT NULL, -- a migration raises it where nodes of the last version must not go on
+    incarnation  TEXT COLLATE "C" NOT NULL DEFAULT '',
+    generation   TEXT COLLATE "C" NOT NULL DEFAULT '',
+    since        BIGINT NOT NULL DEFAULT 0,
+    recalled     BIGINT NOT NULL DEFAULT 0,
+    orders       BIGINT NOT NULL DEFAULT 0,
+    clock_offset BIGINT NOT NULL DEFAULT 0
+);
+INSERT INTO server (one, protocol) VALUES (1, 1);
+
+CREATE TABLE journals (
+    id         TEXT COLLATE "C" PRIMARY KEY,
+    node       TEXT COLLATE "C" NOT NULL,
+    starts     BIGINT NOT NULL DEFAULT 0,
+    process    TEXT COLLATE "C" NOT NULL DEFAULT '',
+    position   BIGINT NOT NULL DEFAULT 0, -- moves in the transaction of the entries
+    generation TEXT COLLATE "C" NOT NULL DEFAULT '', -- of the lease
+    renewed    BIGINT NOT NULL DEFAULT 0,
+    expires    BIGINT NOT NULL DEFAULT 0,
+    recalled   BIGINT NOT NULL DEFAULT 0, -- commits were found lost then, and the node has not been back since
+    forgotten  TEXT COLLATE "C" NOT NULL DEFAULT '' -- by whom and when
+) WITH (fillfactor = 20);
+
+CREATE TABLE registrations (
+    journal TEXT COLLATE "C" NOT NULL,
+    conn    BIGINT NOT NULL,
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    camera  TEXT COLLATE "C" NOT NULL,
+    session TEXT COLLATE "C" NOT NULL,
+    host    TEXT COLLATE "C" NOT NULL,
+    views   TEXT COLLATE "C" NOT NULL,
+    since   BIGINT NOT NULL,
+    moved   BIGINT NOT NULL DEFAULT 0, -- the in-doubt mark
+    PRIMARY KEY (journal, conn)
+);
+CREATE INDEX registrations_station ON registrations (line, station, camera);
+
+CREATE TABLE receipts (token TEXT COLLATE "C" PRIMARY KEY);
+
+CREATE TABLE holds (
+    serial TEXT COLLATE "C" NOT NULL,
+    since  BIGINT NOT NULL,
+    reason TEXT COLLATE "C" NOT NULL,
+    entry  TEXT COLLATE "C" NOT NULL -- JSON of an entry that was refused, or empty
+);
+CREATE INDEX holds_serial ON holds (serial, since);
+CREATE INDEX job_orders_since ON job_orders (line, station, since);
+
 -- One result per frame. A trigger fills the table, so no statement can bypass it. Runs have no such key: ids begin anew.
 CREATE TABLE frame_keys (
     id TEXT COLLATE "C" PRIMARY KEY,

@@ -2,7 +2,7 @@
 -- The timeline (inspection.Instant) at the last change, and the wall clock then. Until now the wall clock was the timeline.
 ALTER TABLE changes ADD COLUMN instant INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE changes ADD COLUMN wall INTEGER NOT NULL DEFAULT 0;
-UPDATE changes SET instant = max(coalesce((SELECT max(last) FROM parts), 0), coalesce((SELECT max(at) FROM job_orders), 0));
+UPDATE changes SET instant = max(coalesce((SELECT max(last) FROM parts), 0), coalesce((SELECT max(at) + max(count) FROM job_orders), 0));
 UPDATE changes SET wall = instant;
 
 -- Where the timeline jumped on the word of a wall clock, and by how much.
@@ -21,7 +21,9 @@ CREATE TABLE camera_clocks (
 
 -- From when on the timeline the order is in force.
 ALTER TABLE job_orders ADD COLUMN since INTEGER NOT NULL DEFAULT 0;
-UPDATE job_orders SET since = at;
+UPDATE job_orders SET since = count + (SELECT max(at) FROM job_orders e
+    WHERE e.line = job_orders.line AND e.station = job_orders.station AND e.count <= job_orders.count);
+CREATE INDEX job_orders_since ON job_orders (line, station, since);
 
 ALTER TABLE restores ADD COLUMN instant INTEGER NOT NULL DEFAULT 0;
 

@@ -1,0 +1,59 @@
+package cameras
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Closed connections are remembered for a while: a camera that connects for each image may have left a node whose
+// lease has not run out yet.
+const (
+	closedMemory = time.Minute
+	maxClosed    = 256
+)
+
+type closedConn struct {
+	inspection.CameraConn
+	at time.Time
+}
+
+// describe is called under mu.
+func (c *Conn) describe() inspection.CameraConn {
+	return inspection.CameraConn{ID: c.id, Key: c.key, Host: c.sender.host, Since: c.since, Views: slices.Sorted(maps.Keys(c.views))}
+}
+
+// Connections returns the open connections and those that closed lately, the oldest first.
+func (r *Registry) Connections() (all []inspection.CameraConn) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range r.closed {
+		if c.Closed = true; time.Since(c.at) < closedMemory {
+			all = append(all, c.CameraConn)
+		}
+	}
+	for _, camera := range r.cameras {
+		for _, c := range camera.conns {
+			all = append(all, c.describe())
+		}
+	}
+	slices.SortFunc(all, func(a, b inspection.CameraConn) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
+// SetRemote takes the open connections of the other nodes: two cameras of one view may be at two nodes.
+func (r *Registry) SetRemote(conns []inspection.CameraConn) {
+	remote := map[viewKey][]*Conn{}
+	for _, c := range conns {
+		for _, name := range c.Views {
+			key := viewKey{c.Key.Line, c.Key.Station, name}
+			remote[key] = append(remote[key], &Conn{key: c.Key, sender: sender{c.Key.Camera, c.Host}})
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.remote = remote
+}

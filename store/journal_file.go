@@ -1,0 +1,102 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"path/filepath"
+)
+
+const journalFileName = "journal.db"
+
+// journalFile is the journal's SQLite file: numbered records, and who wrote them.
+type journalFile struct {
+	db     *sql.DB
+	fileID string // by the file system; a copy has another one
+	id     string // of the journal in the shared database
+	starts int64  // of the node with this journal, this one included
+	copied bool   // the file is not the one that was written under id
+}
+
+const journalSchema = `
+CREATE TABLE IF NOT EXISTS identity (one INTEGER PRIMARY KEY, id TEXT NOT NULL, file_id TEXT NOT NULL, starts INTEGER NOT NULL);
+-- shipped: how far the shared database was when the record was written.
+CREATE TABLE IF NOT EXISTS records (position INTEGER PRIMARY KEY, shipped INTEGER NOT NULL, body BLOB NOT NULL);`
+
+// openJournalFile returns the file with its last position, and the last one that is known to have been shipped.
+func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shipped int64, err error) {
+	path := filepath.Join(cfg.Dir, journalFileName)
+	if err := private(path); err != nil {
+		return nil, 0, 0, classify(err)
+	}
+	f = &journalFile{fileID: fileID(path)}
+	if f.db, err = openPool(path, cfg, 1, false); err != nil {
+		return nil, 0, 0, err
+	}
+	var recordedID string
+	if _, err = f.db.ExecContext(ctx, journalSchema); err == nil {
+		err = f.db.QueryRowContext(ctx, `INSERT INTO identity VALUES (1, ?1, ?2, 1) ON CONFLICT DO UPDATE SET starts = starts + 1
+			RETURNING id, file_id, starts`, rand.Text(), f.fileID).Scan(&f.id, &recordedID, &f.starts)
+	}
+	if err == nil {
+		err = f.db.QueryRowContext(ctx, "SELECT position, shipped FROM records ORDER BY position DESC LIMIT 1").Scan(&last, &shipped)
+	}
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		_ = f.db.Close()
+		return nil, 0, 0, fmt.Errorf("%s: %w: make room on the disk, or move a damaged file away", path, classify(err))
+	}
+	f.copied = recordedID != f.fileID && recordedID != "" && f.fileID != ""
+	return f, last, shipped, nil
+}
+
+// rename makes the file another journal.
+func (f *journalFile) rename(ctx context.Context) error {
+	f.id = rand.Text()
+	_, err := f.db.ExecContext(ctx, "UPDATE identity SET id = ?1, file_id = ?2", f.id, f.fileID)
+	return classify(err)
+}
+
+// append is durable on return. It replaces a record whose write was reported as failed.
+func (f *journalFile) append(ctx context.Context, position, shipped int64, body []byte) error {
+	_, err := f.db.ExecContext(context.WithoutCancel(ctx), "INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)", position, shipped, body)
+	return classify(err)
+}
+
+// storedRecord is a record as the file has it.
+type storedRecord struct {
+	position int64
+	body     []byte
+}
+
+// read returns the next records of the positions (after, upTo], until they have maxBytes.
+func (f *journalFile) read(ctx context.Context, after, upTo int64, maxBytes int) (records []storedRecord, err error) {
+	rows, err := f.db.QueryContext(context.WithoutCancel(ctx), "SELECT position, body FROM records WHERE position > ?1 AND position <= ?2 ORDER BY position", after, upTo)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+	for maxBytes > 0 && rows.Next() {
+		var r storedRecord
+		if err := rows.Scan(&r.position, &r.body); err != nil {
+			return nil, err
+		}
+		records, maxBytes = append(records, r), maxBytes-len(r.body)
+	}
+	return records, rows.Err()
+}
+
+// trim deletes the oldest records before the position shipped until the rest has at most maxBytes.
+func (f *journalFile) trim(ctx context.Context, shipped, maxBytes int64) error {
+	for { // in small steps: frames wait for each
+		r, err := f.db.ExecContext(ctx, `DELETE FROM records WHERE position < min(?1, (SELECT min(position) + 64 FROM records))
+			AND (SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size) > ?2`, shipped, maxBytes)
+		if err != nil {
+			return classify(err)
+		}
+		if n, err := r.RowsAffected(); err != nil || n == 0 {
+			return err
+		}
+	}
+}

@@ -1,0 +1,297 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// shipBytes bounds a transaction of the shipper, for which all nodes wait: some 200 frames.
+	shipBytes = 256 << 10
+	// maintainEvery is how often the journal is trimmed. An idle one also gets an empty record then, so that a disk
+	// that is put back from a snapshot is always behind the database.
+	maintainEvery = 10 * time.Second
+)
+
+// journalRow is what the database knows of a journal.
+type journalRow struct {
+	id, node, process, generation string
+	starts, position              int64
+	renewed, expires, recalled    inspection.Instant
+}
+
+func readJournals(ctx context.Context, q querier, terms string, args ...any) ([]journalRow, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (r journalRow, err error) {
+		err = rows.Scan(&r.id, &r.node, &r.process, &r.generation, &r.starts, &r.position, &r.renewed, &r.expires, &r.recalled)
+		return r, err
+	}, "SELECT id, node, process, generation, starts, position, renewed, expires, recalled FROM journals WHERE "+terms, args...)
+}
+
+// readRow returns the zero row where the database does not know the journal.
+func (j *Journal) readRow(ctx context.Context, q querier) (journalRow, error) {
+	rows, err := readJournals(ctx, q, "id = ?1", j.file.id)
+	if len(rows) == 0 {
+		return journalRow{}, err
+	}
+	return rows[0], nil
+}
+
+// renameIfCopy gives a journal from a backup another identity. The original may have had more, so the copy must not
+// clear its in-doubt marks.
+func (j *Journal) renameIfCopy(ctx context.Context) error {
+	row, err := j.readRow(ctx, j.store.leases)
+	if err != nil || !j.file.copied && row.position <= j.last && row.starts < j.file.starts {
+		return err
+	}
+	j.store.log.Warn("the journal is a copy or from a backup, and goes on as a new one: 'assay cluster' says whether parts wait for the original")
+	if err := j.file.rename(ctx); err != nil {
+		return err
+	}
+	_, err = j.store.leases.ExecContext(ctx, "INSERT INTO journals (id, node, position) VALUES (?1, ?2, ?3)", j.file.id, j.store.cfg.Node, min(row.position, j.last))
+	return err
+}
+
+func (j *Journal) shipLoop(ctx context.Context) {
+	for ctx.Err() == nil {
+		j.mu.Lock()
+		idle := j.attached && j.shipped == j.last
+		j.mu.Unlock()
+		if idle {
+			select {
+			case <-j.ship:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		err := j.shipSome(ctx)
+		j.mu.Lock()
+		first := err != nil && j.failure == nil
+		j.failure, j.attached = err, j.attached && err == nil
+		j.notify()
+		j.mu.Unlock()
+		if first && ctx.Err() == nil {
+			j.store.log.Error("results stay in the journal until the shared database takes them", "error", err)
+		}
+		if err != nil {
+			select {
+			case <-time.After(beatEvery):
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// shipSome ships the next records. An entry that the database will always refuse is set aside there.
+func (j *Journal) shipSome(ctx context.Context) error {
+	j.mu.Lock()
+	from, last, began := j.shipped, j.last, time.Now()
+	j.mu.Unlock()
+	stored, err := j.file.read(ctx, from, last, shipBytes)
+	if err != nil {
+		return fmt.Errorf("read the journal: %w", err)
+	}
+	b := batch{from: from, to: from, trimmed: len(stored) > 0 && stored[0].position != from+1}
+	for _, s := range stored {
+		var r journalRecord
+		if err := json.Unmarshal(s.body, &r); err != nil {
+			return fmt.Errorf("record %d of the journal cannot be read: %w: start the version that wrote it, or move %s away", s.position, err, journalFileName)
+		}
+		b.records, b.to = append(b.records, r), s.position
+	}
+	if err = j.shipBatch(ctx, b); refusedForGood(err) {
+		err = j.shipOneByOne(ctx, b)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.shipped >= last && began.After(j.caughtUp) {
+		j.caughtUp = began
+	}
+	return err
+}
+
+func refusedForGood(err error) bool {
+	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrNotFound) || errors.Is(err, inspection.ErrFrameConflict)
+}
+
+// batch moves the database from one position of the journal to another.
+type batch struct {
+	from, to   int64
+	trimmed    bool   // records after from are not in the journal any more
+	generation string // not empty: the batch completes work that was done in this generation
+	records    []journalRecord
+	refused    []hold
+}
+
+// shipOneByOne gives each entry a transaction of its own, and then moves the position.
+func (j *Journal) shipOneByOne(ctx context.Context, b batch) error {
+	j.mu.Lock()
+	b.generation = j.generation
+	j.mu.Unlock()
+	for i, r := range b.records {
+		for _, e := range r.Entries {
+			err := j.shipBatch(ctx, batch{from: b.from, to: b.from, records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}}})
+			if refusedForGood(err) {
+				j.store.log.Error("the shared database refuses an entry: it is set aside in the table holds", "frame", e.Key.String(), "error", err)
+				b.refused = append(b.refused, refusedEntry(e, err))
+			} else if err != nil {
+				return err
+			}
+		}
+		b.records[i].Entries = nil
+	}
+	return j.shipBatch(ctx, b)
+}
+
+// shipBatch applies a batch and moves the journal's position in one transaction. Where the database is at another
+// position than the batch expects, it only takes note of that.
+func (j *Journal) shipBatch(ctx context.Context, b batch) error {
+	items, err := j.prepare(ctx, b)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	known := journalRow{generation: j.generation, position: j.shipped, renewed: j.renewed}
+	j.mu.Unlock()
+	var row journalRow
+	err = j.writer.transactAfter(ctx, func(t *tx) {
+		_, _ = j.readRow(t.ctx, t.prefetcher(j))
+		t.prefetchBatch(b, items)
+	}, func(t *tx) (err error) {
+		if row, err = j.attach(t, known); err != nil {
+			return err
+		}
+		if row.position == b.from && (b.generation == "" || b.generation == t.server.generation) {
+			if err := t.applyBatch(b, items); err != nil {
+				return err
+			}
+			row.position = b.to
+		}
+		row.generation = t.server.generation
+		_, err = t.exec("UPDATE journals SET position = ?2, node = ?3, starts = ?4, process = ?5 WHERE id = ?1",
+			j.file.id, row.position, j.store.cfg.Node, j.file.starts, j.process)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	j.store.changes.announce()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !j.attached {
+		signal(j.beat)
+	}
+	if row.renewed < known.renewed {
+		j.renewed = row.renewed
+	}
+	j.shipped, j.generation, j.attached = row.position, row.generation, true
+	return nil
+}
+
+// prepare checks the entries of a batch, and brings their capture times up to date with the timeline.
+func (j *Journal) prepare(ctx context.Context, b batch) ([]item, error) {
+	if time.Since(j.writer.timeline.Load().local) > j.cfg.Lease { // an epoch may have begun meanwhile
+		if _, err := j.store.syncClock(ctx); err != nil {
+			return nil, err
+		}
+	}
+	clock := j.writer.timeline.Load()
+	var entries []inspection.Entry
+	for _, r := range b.records {
+		for _, e := range r.Entries {
+			e.At = clock.carry(e.At, r.Epoch)
+			entries = append(entries, e)
+		}
+	}
+	return prepare(entries)
+}
+
+// attach reads the journal's row, and tells all interlocks when the database has less than it confirmed.
+func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
+	row, err := j.readRow(t.ctx, t)
+	switch {
+	case err != nil:
+		return row, err
+	case row.starts >= j.file.starts && row.process != j.process:
+		return row, fmt.Errorf("node %s runs with a copy of this node's journal: restart this node", row.node)
+	case row.id == "":
+		if _, err := t.exec("INSERT INTO journals (id, node) VALUES (?1, ?2)", j.file.id, j.store.cfg.Node); err != nil {
+			return row, err
+		}
+	}
+	if row.position >= known.position && row.renewed >= known.renewed {
+		return row, nil
+	}
+	j.store.log.Warn("the shared database was failed over or restored, and lost commits: they are shipped again", "records", max(known.position-row.position, 0))
+	if known.generation == t.server.generation || row.generation == t.server.generation { // it went back without a restart
+		if err := t.beginGeneration(); err != nil {
+			return row, err
+		}
+	}
+	return row, t.recallJournals()
+}
+
+func (t *tx) prefetchBatch(b batch, items []item) {
+	t.prefetchFrames(items)
+	frames := map[inspection.ResultID]bool{}
+	for _, it := range items {
+		if frames[it.id] = true; it.Frame != nil && it.Frame.Capture.Order != 0 {
+			_, _ = readLaterOrders(t.ctx, t.prefetcher(laterOrders{}), laterThanKnown(it.Frame))
+		}
+	}
+	for _, r := range b.records {
+		for _, m := range r.Marks {
+			if !frames[m.ID] { // else the batch changes its row first
+				_, _ = readMarked(t.ctx, t.prefetcher(m.ID), m.ID)
+			}
+		}
+	}
+}
+
+func (t *tx) applyBatch(b batch, items []item) error {
+	now := t.w.wall()
+	if b.trimmed {
+		if err := t.recordRestore("the database is older than the journal of node "+t.w.holder+" reaches", now); err != nil {
+			return err
+		}
+	}
+	for i := range items {
+		if err := t.apply(&items[i], now); err != nil {
+			return fmt.Errorf("%w (frame %s)", err, items[i].Key)
+		}
+	}
+	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
+	for _, r := range b.records {
+		for _, m := range r.Marks {
+			errs = append(errs, t.mark(mark{id: m.ID, from: inspection.ImagePending, to: m.To, ref: m.Ref, sha256: m.SHA256, xxh128: m.XXH128}))
+		}
+		errs = append(errs, t.insertJobOrders(r.Orders...), t.redeem(r.Receipt))
+	}
+	return cmp.Or(errs...)
+}
+
+func (j *Journal) maintain(ctx context.Context) {
+	for before := int64(-1); ; {
+		j.mu.Lock()
+		last, shipped := j.last, j.shipped
+		j.mu.Unlock()
+		err := j.file.trim(ctx, shipped, j.cfg.Size)
+		if err == nil && last == before {
+			last, err = j.append(ctx, journalRecord{})
+		}
+		if before = last; err != nil && ctx.Err() == nil {
+			j.store.log.Error("the journal cannot be maintained: see to the data disk", "error", err)
+		}
+		select {
+		case <-time.After(maintainEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,212 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// beatEvery is how often a node renews its lease.
+	beatEvery = 250 * time.Millisecond
+	// leaseMargin is how much longer a node keeps to a lease than others rely on it. It covers an unnoticed clock step.
+	leaseMargin = 2 * stepTolerance
+	// patience bounds a round trip for the lease, the journal or the interlock: a cut connection says nothing.
+	patience = 4 * time.Second
+	// settleTime is after how long a connection without frames is the one that its camera uses. A client that gave up
+	// waiting for the welcome has closed it by then.
+	settleTime = 4 * time.Second
+)
+
+// registration says that a node may confirm a camera's frames from its journal alone.
+type registration struct {
+	journal string
+	conn    inspection.CameraConn
+	since   inspection.Instant // the camera connected
+	moved   inspection.Instant // the in-doubt mark: the camera went to another node then; 0: it has not
+}
+
+func readRegistrations(ctx context.Context, q querier, terms string, args ...any) ([]registration, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (r registration, err error) {
+		c, k := &r.conn, &r.conn.Key
+		err = rows.Scan(&r.journal, &c.ID, &k.Line, &k.Station, &k.Camera, &k.Session, &c.Host, jsonColumn{&c.Views}, &r.since, &r.moved)
+		return r, err
+	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved FROM registrations "+terms, args...)
+}
+
+func (j *Journal) beatLoop(ctx context.Context) {
+	tick := time.NewTicker(beatEvery)
+	defer tick.Stop()
+	for {
+		if err := j.renew(ctx); err != nil {
+			// No further lease is promised until a write has succeeded: each attempt would hold the line up again.
+			j.store.log.Debug("the lease was not renewed", "error", err)
+			j.mu.Lock()
+			j.attached = false
+			j.mu.Unlock()
+			signal(j.ship)
+			select { // not at once, whoever asks
+			case <-tick.C:
+			case <-ctx.Done():
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-j.beat:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// lease is one renewal.
+type lease struct {
+	generation       string
+	position         int64 // that the database must have reached
+	renewed, expires inspection.Instant
+	register         bool // conns replace the journal's registrations
+	conns            []inspection.CameraConn
+}
+
+var errDetached = errors.New("the database is not as this node left it")
+
+// renew extends the lease if the database has all that this node confirmed, and registers its cameras.
+func (j *Journal) renew(ctx context.Context) error {
+	j.mu.Lock()
+	shipped, renewed := j.shipped, j.renewed
+	j.mu.Unlock()
+	p, err := j.store.observePlant(ctx)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	own := p.journal(j.file.id)
+	current := j.attached && p.server.current && p.server.generation == j.generation && own.position >= shipped && own.renewed >= renewed
+	keepsUp := j.shipped == j.last || time.Since(j.caughtUp) < j.cfg.Lease/2
+	if current && keepsUp { // before the write, whose outcome may stay unknown
+		j.leaseEnd = time.Now().Add(j.cfg.Lease + leaseMargin)
+	}
+	attached, conns := j.attached, j.connections()
+	l := lease{generation: j.generation, position: j.confirmed, renewed: max(p.server.now(), renewed), expires: p.server.now().Add(j.cfg.Lease)}
+	j.mu.Unlock()
+	if attached && !current {
+		return errDetached
+	} else if !current || !keepsUp {
+		return nil
+	}
+	l.conns = slices.DeleteFunc(slices.Clone(conns), func(c inspection.CameraConn) bool {
+		return c.Closed || len(c.Views) == 0 && time.Since(c.Since) < settleTime // cameras probe nodes, and hang up
+	})
+	l.register = renewed == 0 || !p.registers(j.file.id, l.conns)
+	leased, cancel := j.whileLeased(ctx)
+	defer cancel()
+	if err := j.await(leased, func() bool { return j.shipped >= l.position }); err != nil {
+		return err
+	}
+	if err := j.writeLease(ctx, l); err != nil {
+		return err
+	}
+	j.mu.Lock()
+	j.renewed, j.registered = l.renewed, map[uint64]bool{}
+	for _, c := range l.conns {
+		j.registered[c.ID] = true
+	}
+	j.notify()
+	j.mu.Unlock()
+	return j.meetOthers(ctx, p, conns)
+}
+
+// writeLease does not take the write lock: a node that hangs with that lock must not end the leases of the others.
+func (j *Journal) writeLease(ctx context.Context, l lease) error {
+	conn, err := j.store.leases.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	p := pipeline{conn}
+	defer p.reset(ctx)
+	if l.register {
+		if err := j.queueRegistrations(p, l.conns); err != nil {
+			return err
+		}
+	}
+	r, err := p.ExecContext(ctx, `UPDATE journals SET generation = ?2, renewed = ?3, expires = ?4, recalled = 0, forgotten = ''
+		WHERE id = ?1 AND process = ?5 AND position >= ?6 AND EXISTS (SELECT 1 FROM server WHERE generation = ?2 AND incarnation = `+incarnation+")",
+		j.file.id, l.generation, int64(l.renewed), int64(l.expires), j.process, l.position)
+	if err != nil {
+		return err
+	}
+	if n, _ := r.RowsAffected(); n == 0 {
+		return errDetached
+	}
+	if l.register {
+		_, err = p.ExecContext(ctx, "COMMIT")
+	}
+	return err
+}
+
+func (j *Journal) queueRegistrations(p pipeline, conns []inspection.CameraConn) error {
+	errs := []error{p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"), p.queue("DELETE FROM registrations WHERE journal = ?1", j.file.id)}
+	for _, c := range conns {
+		views, err := json.Marshal(c.Views)
+		errs = append(errs, err, p.queue(insertInto("registrations", "journal, conn, line, station, camera, session, host, views, since"),
+			j.file.id, int64(c.ID), c.Key.Line, c.Key.Station, c.Key.Camera, c.Key.Session, c.Host, string(views), int64(j.connectedAt(c))))
+	}
+	return errors.Join(errs...)
+}
+
+// connectedAt places a connection on the timeline once, so that its place does not move with the clocks' drift.
+// Only the goroutine that renews the lease calls it.
+func (j *Journal) connectedAt(c inspection.CameraConn) inspection.Instant {
+	if j.connected[c.ID] == 0 {
+		j.connected[c.ID] = j.store.CaptureTime(inspection.Capture{Received: c.Since}).Latest
+	}
+	return j.connected[c.ID]
+}
+
+// meetOthers learns which cameras the other nodes have, and marks those that came here from a node without a lease.
+func (j *Journal) meetOthers(ctx context.Context, p plant, conns []inspection.CameraConn) error {
+	var remote []inspection.CameraConn
+	for _, r := range p.registrations {
+		holder := p.journal(r.journal)
+		if r.journal == j.file.id || r.moved != 0 {
+			continue
+		}
+		if p.leased(holder) {
+			remote = append(remote, r.conn)
+			continue
+		}
+		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool { return j.succeeds(c, r, holder) })
+		if i < 0 {
+			continue
+		}
+		if _, err := j.store.leases.ExecContext(ctx, "UPDATE registrations SET moved = ?4 WHERE journal = ?1 AND conn = ?2 AND since = ?3 AND moved = 0",
+			r.journal, int64(r.conn.ID), int64(r.since), int64(j.connectedAt(conns[i]))); err != nil {
+			return fmt.Errorf("mark a camera as moved: %w", err)
+		}
+	}
+	maps.DeleteFunc(j.connected, func(id uint64, _ inspection.Instant) bool {
+		return !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool { return c.ID == id })
+	})
+	if j.cfg.Cameras != nil {
+		j.cfg.Cameras.SetRemote(remote)
+	}
+	return nil
+}
+
+// succeeds reports whether a connection here shows that its camera has left another node.
+func (j *Journal) succeeds(c inspection.CameraConn, r registration, holder journalRow) bool {
+	used := len(c.Views) > 0
+	if c.Key == r.conn.Key {
+		return j.connectedAt(c) > r.since && (used || !c.Closed && time.Since(c.Since) > settleTime)
+	}
+	// A restarted camera. One that was here while the other node still had its own is only a namesake.
+	return used && c.Key.CameraName() == r.conn.Key.CameraName() && j.connectedAt(c) > holder.renewed
+}

@@ -1,0 +1,195 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// startGrace is how long after a start of the database all nodes are waited for: any may know that it lost commits.
+const startGrace = 5 * time.Second
+
+// plant is what the shared database says of all nodes at one moment.
+type plant struct {
+	server        serverRow
+	now           inspection.Instant
+	journals      []journalRow
+	registrations []registration
+}
+
+// reads returns the reads that fill p, for together. The terms select registrations.
+func (p *plant) reads(ctx context.Context, clock *timeline, terms string, args ...any) []func(querier) error {
+	return []func(querier) error{
+		func(q querier) (err error) {
+			p.server, err = readServer(ctx, q)
+			p.now = max(p.server.now(), clock.now()) // the server's clock may have been set back a moment ago
+			return err
+		},
+		func(q querier) (err error) {
+			p.journals, err = readJournals(ctx, q, "forgotten = '' ORDER BY node")
+			return err
+		},
+		func(q querier) (err error) {
+			p.registrations, err = readRegistrations(ctx, q, terms+" ORDER BY line, station, camera", args...)
+			return err
+		},
+	}
+}
+
+// observePlant is the reading half of a heartbeat. While it fails, other calls fail at once instead of waiting.
+func (s *Store) observePlant(ctx context.Context) (p plant, err error) {
+	server, err := s.syncClock(ctx)
+	if err == nil {
+		err = sharedSnapshot(ctx, s.leases, func(q querier) error { return together(q, p.reads(ctx, s.w.timeline, "")...) })
+	}
+	if errors.Is(err, inspection.ErrNotReady) {
+		s.w.away.Store(&err)
+		return p, err
+	}
+	s.w.away.Store(nil)
+	p.server.clock, p.server.offset = server.clock, server.offset // that reading was checked for a step
+	return p, err
+}
+
+func (p *plant) journal(id string) journalRow {
+	if i := slices.IndexFunc(p.journals, func(r journalRow) bool { return r.id == id }); i >= 0 {
+		return p.journals[i]
+	}
+	return journalRow{}
+}
+
+// back reports whether a node has shipped its journal to the database as it is now.
+func (p *plant) back(j journalRow) bool {
+	return p.server.current && j.generation == p.server.generation || omitted("generation")
+}
+
+func (p *plant) leased(j journalRow) bool { return p.back(j) && p.now < j.expires }
+
+// replaced reports whether the journal's node has gone on with another journal.
+func (p *plant) replaced(j journalRow) bool {
+	return slices.ContainsFunc(p.journals, func(n journalRow) bool { return n.node == j.node && n.id != j.id && n.renewed > j.renewed })
+}
+
+// registers reports whether a journal's registrations are just these connections.
+func (p *plant) registers(journal string, conns []inspection.CameraConn) bool {
+	own := slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool { return r.journal != journal })
+	return len(own) == len(conns) && !slices.ContainsFunc(own, func(r registration) bool {
+		return r.moved != 0 || !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool {
+			return c.ID == r.conn.ID && c.Key == r.conn.Key && slices.Equal(c.Views, r.conn.Views)
+		})
+	})
+}
+
+func (p *plant) date(at inspection.Instant) string {
+	return p.server.clock.Add(at.Sub(p.server.now())).Format(time.RFC3339)
+}
+
+// doubts says who may know more than the database of a run that was taken after began, at the stations that were read.
+func (p *plant) doubts(began inspection.Instant) (doubts []string) {
+	doubt := func(j journalRow, format string, args ...any) {
+		remedy := fmt.Sprintf("start node %s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
+		if p.replaced(j) {
+			remedy = fmt.Sprintf("its journal is lost; 'assay cluster forget %s' accepts that", j.node)
+		}
+		doubts = append(doubts, fmt.Sprintf(format, args...)+": "+remedy)
+	}
+	starting := !p.server.current || p.now < p.server.since.Add(startGrace)
+	for _, j := range p.journals {
+		switch {
+		case p.back(j):
+		case j.recalled != 0 && !p.replaced(j):
+			doubt(j, "the database lost commits, and no part passes until node %s has shipped its journal again", j.node)
+		case j.recalled != 0 && began <= j.recalled:
+			doubt(j, "the database may have lost images of node %s, so parts from before %s must be measured again", j.node, p.date(j.recalled))
+		case starting && !p.replaced(j):
+			doubts = append(doubts, fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node))
+		}
+	}
+	if p.now < p.server.recalled.Add(DefaultLease) && !omitted("generation") { // it may even have lost that a node exists
+		doubts = append(doubts, "the database lost commits, and the nodes are shipping them again: ask again")
+	}
+	for _, r := range p.registrations {
+		switch j, camera := p.journal(r.journal), r.conn.Key.CameraName(); {
+		case p.leased(j):
+		case r.moved == 0:
+			doubt(j, "node %s, which has camera %s, has not reached the database since %s", j.node, camera, p.date(j.renewed))
+		case began <= r.moved && !omitted("marks"):
+			doubt(j, "node %s may have later images of camera %s, so parts from before %s must be measured again", j.node, camera, p.date(r.moved))
+		}
+	}
+	return slices.Compact(doubts)
+}
+
+// Warnings says what keeps parts from passing anywhere in the plant, each with the remedy.
+func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	s := j.store
+	var p plant
+	var holds []string
+	err := s.snapshot(ctx, s.own, func(q querier) error {
+		return together(q, append(p.reads(ctx, s.w.timeline, ""), func(q querier) (err error) {
+			holds, err = holdWarnings(ctx, q, s.Now())
+			return err
+		})...)
+	})
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if failure := cmp.Or(err, j.failure); failure != nil {
+		warnings = append(warnings, fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped))
+	}
+	if err != nil {
+		return warnings
+	}
+	return slices.Concat(warnings, p.doubts(0), holds)
+}
+
+// Forget stops waiting for a node, or for a camera written as LINE/STATION/CAMERA. What that node has not shipped no
+// longer keeps parts from passing. ErrRefused while the node has a lease, ErrNotFound where nothing has that name.
+func (s *Store) Forget(ctx context.Context, name, by string) error {
+	if !s.cfg.shared() {
+		return fmt.Errorf("%w: this node has no shared database, and waits for no other node", inspection.ErrRefused)
+	}
+	return s.w.transact(ctx, func(t *tx) error {
+		var p plant
+		// A node that comes back in this moment waits with its renewal.
+		if _, err := t.exec("LOCK TABLE registrations, journals IN EXCLUSIVE MODE"); err != nil {
+			return err
+		}
+		if err := together(t, p.reads(t.ctx, t.w.timeline, "")...); err != nil {
+			return err
+		}
+		var errs []error
+		var nodes []string
+		refusal := error(nil)
+		forget := func(j journalRow, query string, args ...any) {
+			if p.leased(j) {
+				refusal = fmt.Errorf("%w: node %s is running, and nothing waits for it: stop it first", inspection.ErrRefused, j.node)
+				return
+			}
+			_, err := t.exec(query, args...)
+			errs = append(errs, err)
+		}
+		for _, j := range p.journals {
+			if nodes = append(nodes, j.node); j.node == name {
+				forget(j, "UPDATE journals SET forgotten = ?2, expires = 0 WHERE id = ?1", j.id, fmt.Sprintf("by %s at %s", by, p.date(p.now)))
+			}
+		}
+		for _, r := range p.registrations {
+			if j := p.journal(r.journal); j.node == name || r.conn.Key.CameraName().String() == name {
+				forget(j, "DELETE FROM registrations WHERE journal = ?1 AND conn = ?2", r.journal, int64(r.conn.ID))
+			}
+		}
+		if len(errs) == 0 {
+			return cmp.Or(refusal, fmt.Errorf("%q: %w: name one of the nodes %s, or a camera as LINE/STATION/CAMERA",
+				name, inspection.ErrNotFound, strings.Join(slices.Compact(nodes), ", ")))
+		}
+		return errors.Join(errs...)
+	})
+}

@@ -1,0 +1,145 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// On a shared database the timeline is the server's clock plus an offset. The nodes' monotonic clocks watch it: where
+// it steps back they raise the offset, and where it steps ahead they begin an epoch.
+
+const (
+	// stepTolerance is by how much the server's clock may step unnoticed.
+	stepTolerance = 100 * time.Millisecond
+	// driftDivisor bounds how fast two clocks drift apart: 1/2000 is 500 ppm, the most that NTP slews.
+	driftDivisor = 2000
+)
+
+// Wall returns the date by the database's clock, which is the same at all nodes.
+func (s *Store) Wall() time.Time { return s.cfg.Now() }
+
+func (s *Store) sharedWall() time.Time {
+	c := s.w.timeline.Load()
+	return c.wall.Add(time.Since(c.local))
+}
+
+// clockSample is one look at the server's clock.
+type clockSample struct {
+	clockSync
+	server serverRow
+	newest inspection.Instant // that was recorded
+}
+
+func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
+	err = sharedSnapshot(ctx, s.leases, func(q querier) error {
+		before := time.Now()
+		err := together(q, func(q querier) (err error) {
+			c.server, err = readServer(ctx, q)
+			return err
+		}, func(q querier) (err error) {
+			c.epochs, err = readEpochs(ctx, q)
+			return err
+		}, func(q querier) error {
+			rows, err := q.QueryContext(ctx, "SELECT greatest(instant, (SELECT max(renewed) FROM journals), (SELECT max(start) FROM epochs)) FROM changes")
+			if err != nil {
+				return err
+			}
+			return one(rows, &c.newest)
+		})
+		c.slack = time.Since(before)/2 + time.Microsecond
+		c.local, c.at, c.wall = before.Add(c.slack), c.server.now(), c.server.clock
+		return err
+	})
+	return c, err
+}
+
+// syncClock ties this process's monotonic clock to the timeline.
+func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	c, err := s.sampleClock(ctx)
+	if err != nil {
+		return serverRow{}, fmt.Errorf("read the database's clock: %w", err)
+	}
+	known := s.w.timeline.Load()
+	if raise, begin := c.correction(known); raise > 0 || begin != nil {
+		if c, err = s.correctClock(ctx, c, raise, begin); err != nil {
+			return serverRow{}, fmt.Errorf("follow a step of the database's clock: %w", err)
+		}
+	}
+	if known != nil { // an earlier look with a quicker round trip may still be the better one
+		if at, slack := known.instant(c.local), known.slackAt(c.local); slack < c.slack && at.Sub(c.at).Abs() <= slack+c.slack {
+			c.at, c.slack, c.wall = at, slack, c.wall.Add(at.Sub(c.at))
+		}
+	}
+	s.w.timeline.Store(&c.clockSync)
+	return c.server, nil
+}
+
+// correction holds a sample against what this process knew, which is nil at its start.
+func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *epoch) {
+	if known == nil {
+		switch gap := c.at.Sub(c.newest); {
+		case gap < -stepTolerance:
+			return -gap, &epoch{start: c.newest + 1}
+		case c.newest > 0 && gap > DefaultLease: // no node was watching the clock
+			return 0, &epoch{start: c.at, gap: gap}
+		}
+		return 0, nil
+	}
+	step, slack := c.at.Sub(known.instant(c.local)), known.slackAt(c.local)+c.slack
+	switch {
+	case step < -slack-stepTolerance:
+		return -step, nil
+	case step > slack+stepTolerance && c.epoch() <= known.epoch(): // else another node has noticed it
+		return 0, &epoch{start: c.at, gap: step + slack}
+	}
+	return 0, nil
+}
+
+func (s *Store) correctClock(ctx context.Context, c clockSample, raise time.Duration, begin *epoch) (clockSample, error) {
+	if begin != nil {
+		if _, err := s.leases.ExecContext(ctx, insertEpoch, int64(begin.start), int64(begin.gap)); err != nil {
+			return c, err
+		}
+	}
+	if raise > 0 {
+		s.log.Warn("the database's clock was set back: let its machine follow an NTP server", "by", raise.Round(time.Millisecond))
+		if _, err := s.leases.ExecContext(ctx, "UPDATE server SET clock_offset = ?2 WHERE clock_offset = ?1", c.server.offset, c.server.offset+raise.Microseconds()); err != nil {
+			return c, err
+		}
+	}
+	return s.sampleClock(ctx)
+}
+
+// slackAt bounds the error of instant(t). It is 0 for a store whose timeline is this process's own.
+func (c *clockSync) slackAt(t time.Time) time.Duration {
+	if c.slack == 0 {
+		return 0
+	}
+	return c.slack + t.Sub(c.local).Abs()/driftDivisor
+}
+
+// epoch returns the start of the newest epoch, or 0.
+func (c *clockSync) epoch() inspection.Instant {
+	if len(c.epochs) == 0 {
+		return 0
+	}
+	return c.epochs[0].start
+}
+
+// carry widens a capture time by the epochs that began after known, of which its node had not heard.
+func (c *clockSync) carry(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
+	for _, e := range slices.Backward(c.epochs) {
+		// An epoch begins when the step is noticed, which is within a lease of it.
+		if e.start > known && at.Received > e.start.Add(-e.gap-DefaultLease) {
+			at.Earliest, at.Latest, at.Received = min(at.Earliest, e.start), at.Latest.Add(e.gap), at.Received.Add(e.gap)
+		}
+	}
+	now := c.instant(time.Now()).Add(c.slackAt(time.Now()))
+	return inspection.CaptureTime{Earliest: min(at.Earliest, now), Taken: min(at.Taken, now), Latest: min(at.Latest, now), Received: min(at.Received, now)}
+}
