@@ -32,30 +32,11 @@ func TestALateImageKeepsItsJobOrder(t *testing.T) {
 	pictures := 0
 	send := func(date func(*inspection.Frame)) *assayv1.Result {
 		t.Helper()
-		cfg := camera.DefaultStream()
-		cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera = []string{n.GRPCAddr()}, "l", "s", "c"
-		stream, err := camera.NewStream(cfg, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = stream.Close(t.Context()) })
 		pictures++
 		f := nodetest.Picture(t, series, pictures, inspection.FormatJPEG)
 		f.View, f.Recipe, f.Lot, f.Budget = "", "", "", time.Minute
 		date(&f)
-		ticket, err := stream.Send(t.Context(), f)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, err := ticket.Settled(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := assayv1.NewResultServiceClient(n.Conn()).GetResult(t.Context(), &assayv1.GetResultRequest{Id: string(o.Frame.Key.ID())})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r.GetResult()
+		return recordFrame(t, n, f)
 	}
 	order("a")
 	underA := time.Now()
@@ -80,4 +61,29 @@ func TestALateImageKeepsItsJobOrder(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// recordFrame sends a frame by a new client of camera l/s/c, which stays connected, and returns its result.
+func recordFrame(t *testing.T, n *nodetest.Node, f inspection.Frame) *assayv1.Result {
+	t.Helper()
+	cfg := camera.DefaultStream()
+	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera = []string{n.GRPCAddr()}, "l", "s", "c"
+	stream, err := camera.NewStream(cfg, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = stream.Close(t.Context()) })
+	ticket, err := stream.Send(t.Context(), f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := ticket.Settled(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := assayv1.NewResultServiceClient(n.Conn()).GetResult(t.Context(), &assayv1.GetResultRequest{Id: string(o.Frame.Key.ID())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.GetResult()
 }

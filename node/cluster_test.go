@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/inspection"
@@ -46,7 +47,7 @@ func inCluster(t *testing.T, name, join string) func(*node.Config) {
 	t.Helper()
 	db, ok := databases.Load(t)
 	if !ok {
-		db = node.RecordConfig(pgtest.Database(t))
+		db = recordIn(pgtest.Database(t))
 		databases.Store(t, db)
 		t.Cleanup(func() { databases.Delete(t) })
 	}
@@ -141,16 +142,29 @@ func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 		if err != nil || resp.GetJob().GetLot() != lot {
 			t.Errorf("got %v, %v; want lot %s", resp, err, lot)
 		}
+		nodetest.Until(t, "a frame gets lot "+lot, func() error {
+			frame := inspection.Frame{Recipe: "none", Budget: time.Minute} // it is recorded all the same
+			if got := recordFrame(t, at, frame).GetFrame().GetLot(); got != lot {
+				return fmt.Errorf("got %q", got)
+			}
+			return nil
+		})
 	}
 	set(a, "L1")
 	hold(b, "L1")
 	set(b, "L2")
 	hold(a, "L2")
+	// Each node is off while the other one gets orders. The last order holds, not that of the node which got more.
+	a.Stop()
+	for _, lot := range []string{"L3", "L3b", "L3"} {
+		set(b, lot)
+	}
 	b.Stop()
-	waitMembers(t, a)
-	set(a, "L3")
+	a.Start()
+	set(a, "L4")
 	b.Start()
-	hold(b, "L3")
+	hold(a, "L4")
+	hold(b, "L4")
 }
 
 // together is a cluster of nodes that judge boards.

@@ -7,16 +7,18 @@ import (
 	"net/http"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/node/nodetest"
 	"github.com/assay-vision/assay/store/pgtest"
+	"github.com/assay-vision/assay/store/postgres"
 )
 
 func TestNodeOnPostgreSQL(t *testing.T) {
 	server, db := pgtest.Server(t)
-	h := open(t, func(c *node.Config) { c.Record = node.RecordConfig(db) })
+	h := open(t, func(c *node.Config) { c.Record = recordIn(db) })
 	cam := h.camera("cam-1", nil)
 	measure := func(serial string, board int) inspection.ResultID {
 		f := h.board(board, inspection.FormatPNG)
@@ -73,4 +75,9 @@ func TestRecordConfigIsChecked(t *testing.T) {
 			t.Errorf("got %v, want it to say %q", err, want)
 		}
 	}
+}
+
+// recordIn configures a database, with a lease that no busy machine lets run out.
+func recordIn(db postgres.Config) node.RecordConfig {
+	return node.RecordConfig{URL: db.URL, PasswordFile: db.PasswordFile, Lease: 30 * time.Second}
 }

@@ -49,10 +49,10 @@ func (s *Store) observePlant(ctx context.Context) (p plant, err error) {
 		err = sharedSnapshot(ctx, s.leases, func(q querier) error { return together(q, p.reads(ctx, s.w.timeline, "")...) })
 	}
 	if errors.Is(err, inspection.ErrNotReady) {
-		s.w.away.Store(&err)
+		s.w.away.Store(true)
 		return p, err
 	}
-	s.w.away.Store(nil)
+	s.w.away.Store(false)
 	p.server.clock, p.server.offset = server.clock, server.offset // that reading was checked for a step
 	return p, err
 }
@@ -141,7 +141,8 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if failure := cmp.Or(err, j.failure); failure != nil {
+	if failure := cmp.Or(j.failure, err); failure != nil {
+		failure := strings.Join(strings.Fields(failure.Error()), " ") // the driver writes a line for each host
 		warnings = append(warnings, fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped))
 	}
 	if err != nil {

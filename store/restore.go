@@ -93,7 +93,7 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 		return one(rows, timeColumn{&at}, &evidence)
 	})
 	switch {
-	case errors.Is(err, sql.ErrNoRows), err == nil && s.cfg.Now().Sub(at) > restoreWarningFor:
+	case errors.Is(err, sql.ErrNoRows), errors.Is(err, inspection.ErrNotReady), err == nil && s.cfg.Now().Sub(at) > restoreWarningFor:
 		return nil
 	case err != nil:
 		return []string{fmt.Sprintf("cannot read whether the store was restored: %v", err)}
