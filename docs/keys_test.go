@@ -54,7 +54,7 @@ func compare(t *testing.T, file string, listed, exist []string) {
 }
 
 func TestEveryRecipeKeyIsDescribed(t *testing.T) {
-	compare(t, "docs/recipes.md", rows(t, "docs/recipes.md", "Every key"), recipeKeys(t, "", func(inner string) string { return inner }))
+	compare(t, "docs/recipes.md", rows(t, "docs/recipes.md", "Recipe reference"), recipeKeys(t, "", func(inner string) string { return inner }))
 }
 
 // probe is a key that no mapping of a recipe has, and far from all that they have.
