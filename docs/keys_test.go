@@ -91,7 +91,7 @@ func allowed(yaml string) []string {
 }
 
 func TestEveryManifestKeyIsDescribed(t *testing.T) {
-	compare(t, "docs/models.md", rows(t, "docs/models.md", "Every key of the manifest"), tagged(reflect.TypeFor[models.Manifest](), "yaml", ""))
+	compare(t, "docs/models.md", rows(t, "docs/models.md", "Manifest reference"), tagged(reflect.TypeFor[models.Manifest](), "yaml", ""))
 }
 
 // tagged returns the keys of a struct's fields, those of structs and lists of structs below included.
