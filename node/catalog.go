@@ -90,7 +90,9 @@ func newCatalog(engine preparer, repo *models.Repository, st *store.Store, dir s
 		engine: engine, models: repo, store: st, linger: linger, log: log, entered: make(chan struct{}), changed: make(chan struct{}),
 		switching: make(chan struct{}, 1), ending: make(chan struct{}),
 		inForce: map[string]*ruling{}, lost: map[string]error{},
-		publish: func(_ context.Context, a models.Activation) (models.Activation, bool, error) { return repo.Activate(a) },
+	}
+	c.publish = func(_ context.Context, a models.Activation) (models.Activation, bool, error) {
+		return c.models.Activate(a)
 	}
 	if dir == "" {
 		return c, nil

@@ -59,7 +59,12 @@ func TestNodeOnPostgreSQL(t *testing.T) {
 		t.Fatal(err)
 	}
 	measure("SN-3", h.good())
-	interlock("SN-3", http.StatusOK)
+	nodetest.Until(t, "the node has its lease again", func() error {
+		if got, _, body := h.Get("/v1/interlock?line=line-1&station=aoi&serial=SN-3", nil); got != http.StatusOK {
+			return fmt.Errorf("%d %s", got, body)
+		}
+		return nil
+	})
 }
 
 func TestRecordConfigIsChecked(t *testing.T) {

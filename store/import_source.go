@@ -64,7 +64,7 @@ func (src *source) open(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	src.Store = &Store{own: &reader{db: db}}
+	src.Store = &Store{w: &writer{}, own: &reader{db: db}}
 	if err := src.readCluster(ctx); err != nil {
 		return err
 	}
