@@ -134,12 +134,17 @@ var house = []room{
 		ours:    []string{"inspection", "camera"},
 		outside: []string{"gocv.io/x/gocv"},
 	},
+	{
+		// Which recipe revision and model version judge. server is for the interfaces that it implements.
+		path: "catalog",
+		ours: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store", "server"},
+	},
 	// One running node: all rooms but the camera's.
 	{
 		path: "node",
 		ours: []string{
 			"inspection", "inspection/recipe", "proto", "models", "inference", "inference/ort", "inference/imaging",
-			"inference/plan", "cluster", "custody", "store", "delivery", "server", "review", "access",
+			"inference/plan", "cluster", "custody", "store", "delivery", "server", "review", "access", "catalog",
 		},
 		outside: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",

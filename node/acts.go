@@ -49,12 +49,12 @@ func (n *Node) openActs(ctx context.Context) error {
 	}
 	n.acts = &sharedActs{saved: saved}
 	n.acts.known.Store(&saved)
-	n.catalog.publish = n.publishActivation
+	n.catalog.SetPublisher(n.publishActivation)
 	if err := n.exchangeActs(ctx); err != nil {
 		return err
 	}
 	for _, history := range n.activations() {
-		if err := n.catalog.models.Adopt(history); err != nil {
+		if err := n.models.Adopt(history); err != nil {
 			return err
 		}
 	}
@@ -74,8 +74,8 @@ func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 			n.log.Warn("the copy of keys, users and activations is not saved", "error", err)
 		}
 	})
-	follower := activationFollower{catalog: n.catalog, read: n.activations, attempts: map[string]activationAttempt{}}
-	work.Go(func() { n.everySecond(ctx, "an activated model version cannot judge here", follower.follow) })
+	follow := n.catalog.Follower(n.activations)
+	work.Go(func() { n.everySecond(ctx, "an activated model version cannot judge here", follow) })
 }
 
 // remember adds acts, and this node's own decisions, to the known ones and returns them all. syncing is held.

@@ -23,7 +23,7 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 		Version:   n.version,
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 	}
-	s.Reasons, s.Warnings = n.catalog.readiness()
+	s.Reasons, s.Warnings = n.catalog.Readiness()
 	maps.Copy(s.Libraries, imaging.Versions())
 	for _, m := range n.engine.Models() {
 		if m.Drift != "" {

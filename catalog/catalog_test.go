@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -86,15 +86,15 @@ func (e *fakeEngine) pinned(revision int) int {
 	return e.pins[revision]
 }
 
-// shop is a catalog over a real store and a real folder.
-type shop struct {
-	*catalog
+// fixture is a catalog over a real store and a real folder.
+type fixture struct {
+	*Catalog
 	t      *testing.T
 	engine *fakeEngine
 	dir    string
 }
 
-func newShop(t *testing.T, linger time.Duration) *shop {
+func newFixture(t *testing.T, linger time.Duration) *fixture {
 	t.Helper()
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	st, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
@@ -106,17 +106,17 @@ func newShop(t *testing.T, linger time.Duration) *shop {
 			t.Error(err)
 		}
 	})
-	s := &shop{t: t, engine: &fakeEngine{pins: map[int]int{}}, dir: t.TempDir()}
-	if s.catalog, err = newCatalog(s.engine, nil, st, s.dir, log); err != nil {
+	s := &fixture{t: t, engine: &fakeEngine{pins: map[int]int{}}, dir: t.TempDir()}
+	if s.Catalog, err = New(s.engine, nil, st, s.dir, log); err != nil {
 		t.Fatal(err)
 	}
 	s.linger = linger
 	return s
 }
 
-// write puts a revision of the recipe x into the folder. Budgets of one length after the other would make files that differ
-// in neither size nor, at this pace, time.
-func (s *shop) write(budget string) {
+// write puts a revision of the recipe x into the folder. Budgets of one length after the other would make files that
+// differ in neither size nor, at this pace, time.
+func (s *fixture) write(budget string) {
 	s.t.Helper()
 	text := "name: x\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: " + budget + "\n"
 	path := filepath.Join(s.dir, "x.yaml")
@@ -129,7 +129,7 @@ func (s *shop) write(budget string) {
 }
 
 // revision is what a frame would be resolved to now; 0 where it would not be judged.
-func (s *shop) revision() int {
+func (s *fixture) revision() int {
 	r, _, err := s.Resolve("x")
 	if err != nil {
 		return 0
@@ -138,21 +138,21 @@ func (s *shop) revision() int {
 }
 
 // start runs the catalog until the test, or stop, ends it.
-func (s *shop) unready() []string {
-	reasons, _ := s.readiness()
+func (s *fixture) unready() []string {
+	reasons, _ := s.Readiness()
 	return reasons
 }
 
-func (s *shop) warnings() []string {
-	_, warnings := s.readiness()
+func (s *fixture) warnings() []string {
+	_, warnings := s.Readiness()
 	return warnings
 }
 
-func (s *shop) start() (stop func()) {
+func (s *fixture) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
-		s.run(ctx, 2*time.Millisecond)
+		s.Run(ctx, 2*time.Millisecond)
 		close(done)
 	}()
 	stop = func() { cancel(); <-done }
@@ -160,7 +160,7 @@ func (s *shop) start() (stop func()) {
 	return stop
 }
 
-func (s *shop) until(what string, is func() bool) {
+func (s *fixture) until(what string, is func() bool) {
 	s.t.Helper()
 	deadline, tick := time.After(10*time.Minute), time.NewTicker(time.Millisecond)
 	defer tick.Stop()
@@ -174,7 +174,7 @@ func (s *shop) until(what string, is func() bool) {
 }
 
 func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
-	s := newShop(t, time.Hour)
+	s := newFixture(t, time.Hour)
 	loading, loaded := make(chan int), make(chan error)
 	s.engine.prepare = func(ctx context.Context, r *inspection.Recipe) error {
 		select {
@@ -222,7 +222,7 @@ func TestTheRevisionBeforeStaysWhileTheNextOneIsLoaded(t *testing.T) {
 }
 
 func TestAReplacedRevisionIsLetGoAfterTheNextIsInForce(t *testing.T) {
-	s := newShop(t, time.Millisecond)
+	s := newFixture(t, time.Millisecond)
 	s.engine.release = func(r *inspection.Recipe) {
 		if now := s.revision(); now <= r.Revision {
 			t.Errorf("revision %d was let go while %d was in force", r.Revision, now)
@@ -243,7 +243,7 @@ func TestAReplacedRevisionIsLetGoAfterTheNextIsInForce(t *testing.T) {
 }
 
 func TestARevisionThatIsReadyTooLateIsLetGo(t *testing.T) {
-	s := newShop(t, time.Hour)
+	s := newFixture(t, time.Hour)
 	loading, loaded := make(chan bool), make(chan bool)
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
 		loading <- true
@@ -254,7 +254,7 @@ func TestARevisionThatIsReadyTooLateIsLetGo(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
-		s.run(ctx, 0)
+		s.Run(ctx, 0)
 		close(done)
 	}()
 	<-loading
@@ -267,7 +267,7 @@ func TestARevisionThatIsReadyTooLateIsLetGo(t *testing.T) {
 }
 
 func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
-	s := newShop(t, time.Hour)
+	s := newFixture(t, time.Hour)
 	if err := os.Remove(s.dir); err != nil {
 		t.Fatal(err)
 	}
@@ -284,9 +284,9 @@ func TestADirectoryThatCannotBeReadIsSaid(t *testing.T) {
 	stop()
 
 	// The same store beside a directory that is away: what was in force comes back.
-	away := &shop{t: t, engine: s.engine, dir: s.dir}
+	away := &fixture{t: t, engine: s.engine, dir: s.dir}
 	var err error
-	if away.catalog, err = newCatalog(s.engine, nil, s.store, s.dir, s.log); err != nil {
+	if away.Catalog, err = New(s.engine, nil, s.store, s.dir, s.log); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.RemoveAll(s.dir); err != nil {

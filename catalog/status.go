@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -17,32 +17,32 @@ import (
 )
 
 // Recipes implements server.Catalog.
-func (c *catalog) Recipes() []server.RecipeStatus {
+func (c *Catalog) Recipes() []server.RecipeStatus {
 	files, steps := c.files(), c.steps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var list []server.RecipeStatus
-	for _, name := range slices.Sorted(maps.Keys(c.inForce)) {
-		list = append(list, c.inForce[name].status(files, steps))
+	for _, name := range slices.Sorted(maps.Keys(c.active)) {
+		list = append(list, c.active[name].status(files, steps))
 	}
 	return list
 }
 
-func (r *ruling) status(files files, steps steps) server.RecipeStatus {
-	var said []string
+func (r *binding) status(files files, steps steps) server.RecipeStatus {
+	var messages []string
 	if r.err != nil {
-		said = append(said, r.why(steps))
+		messages = append(messages, r.reason(steps))
 	}
-	said = append(said, r.notes(files)...)
+	messages = append(messages, r.notes(files)...)
 	return server.RecipeStatus{
-		Recipe: r.recipe, Model: r.model, Ready: r.err == nil, Loading: errors.Is(r.err, errLoading), Message: strings.Join(said, "\n"), Imported: r.imported,
+		Recipe: r.recipe, Model: r.model, Ready: r.err == nil, Loading: errors.Is(r.err, errLoading), Message: strings.Join(messages, "\n"), Imported: r.imported,
 	}
 }
 
 // steps says what the engine does with each model that it loads, by the model's name.
 type steps map[string]string
 
-func (c *catalog) steps() steps {
+func (c *Catalog) steps() steps {
 	doing := steps{}
 	for _, m := range c.engine.Models() {
 		if m.State == inference.StateLoading && m.Message != "" {
@@ -52,8 +52,8 @@ func (c *catalog) steps() steps {
 	return doing
 }
 
-// why says why a recipe does not judge, and what it waits for.
-func (r *ruling) why(steps steps) string {
+// reason says why a recipe does not judge, and what it waits for.
+func (r *binding) reason(steps steps) string {
 	if step := steps[r.recipe.Model.Name]; step != "" && errors.Is(r.err, errLoading) {
 		return fmt.Sprintf("%v: %s", r.err, step)
 	}
@@ -61,25 +61,25 @@ func (r *ruling) why(steps steps) string {
 }
 
 // notes says what is not as the files say, although what is in force may judge.
-func (r *ruling) notes(files files) []string {
-	var said []string
+func (r *binding) notes(files files) []string {
+	var messages []string
 	if r.newer != nil {
-		said = append(said, fmt.Sprintf("%v; revision %d stays in force", r.newer, r.recipe.Revision))
+		messages = append(messages, fmt.Sprintf("%v; revision %d stays in force", r.newer, r.recipe.Revision))
 	}
 	if r.restored {
-		said = append(said, r.origin(files))
+		messages = append(messages, r.origin(files))
 	}
-	if fault := files.of(r.recipe.Name); fault != "" {
-		said = append(said, fault)
+	if fault := files.errorsOf(r.recipe.Name); fault != "" {
+		messages = append(messages, fault)
 	}
 	if advice := r.sizes.advice(r.recipe); advice != "" {
-		said = append(said, advice)
+		messages = append(messages, advice)
 	}
-	return said
+	return messages
 }
 
 // origin says of a restored recipe where it comes from and what to do.
-func (r *ruling) origin(files files) string {
+func (r *binding) origin(files files) string {
 	from := fmt.Sprintf("revision %d was restored from the store when the node started, because ", r.recipe.Revision)
 	if len(r.suspects) == 0 {
 		return from + "recipes.dir could not be read"
@@ -100,44 +100,44 @@ func (r *ruling) origin(files files) string {
 // files is how the directory's files stand.
 type files []recipe.Status
 
-func (c *catalog) files() files {
+func (c *Catalog) files() files {
 	if c.folder == nil {
 		return nil
 	}
 	return c.folder.Status()
 }
 
-// of says why a recipe's file, as it is now, is not in force.
-func (fs files) of(name string) string {
-	var said []string
+// errorsOf says why a recipe's file, as it is now, is not in force.
+func (fs files) errorsOf(name string) string {
+	var messages []string
 	for _, s := range fs {
 		switch {
 		case s.Name != name:
 		case s.Error != "":
-			said = append(said, s.Error)
+			messages = append(messages, s.Error)
 		case s.Removed:
-			said = append(said, "its file was removed; it stays in force until the node is restarted")
+			messages = append(messages, "its file was removed; it stays in force until the node is restarted")
 		}
 	}
-	return strings.Join(said, "\n")
+	return strings.Join(messages, "\n")
 }
 
-// strangers returns the faults of files that never held a recipe.
-func (fs files) strangers() []string {
-	var said []string
+// unnamedErrors returns the faults of files that never held a recipe.
+func (fs files) unnamedErrors() []string {
+	var messages []string
 	for _, s := range fs {
 		if s.Name == "" && s.Error != "" {
-			said = append(said, s.Error)
+			messages = append(messages, s.Error)
 		}
 	}
-	return said
+	return messages
 }
 
 // Recipe implements server.Catalog. The text comes from the store, which keeps every revision.
-func (c *catalog) Recipe(ctx context.Context, name string, revision int) (server.RecipeStatus, string, error) {
+func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (server.RecipeStatus, string, error) {
 	files, steps := c.files(), c.steps()
 	c.mu.RLock()
-	current, unknown := c.inForce[name], c.unknown(name)
+	current, unknown := c.active[name], c.unknown(name)
 	c.mu.RUnlock()
 	if revision == 0 {
 		if current == nil {
@@ -163,10 +163,11 @@ func (c *catalog) Recipe(ctx context.Context, name string, revision int) (server
 	return server.RecipeStatus{Recipe: r, Message: "not in force", Imported: stored.ImportedAt}, string(stored.YAML), nil
 }
 
-// Template implements server.Catalog. The text of an old revision is not read: its pictures outlast what this program takes.
-func (c *catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
+// Template implements server.Catalog. The text of an old revision is not read: its pictures outlast what this program
+// takes.
+func (c *Catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	c.mu.RLock()
-	current, unknown := c.inForce[name], c.unknown(name)
+	current, unknown := c.active[name], c.unknown(name)
 	c.mu.RUnlock()
 	switch {
 	case current != nil && (revision == 0 || revision == current.recipe.Revision):
@@ -180,10 +181,10 @@ func (c *catalog) Template(ctx context.Context, name string, revision int, key s
 	return c.store.RecipeTemplate(ctx, name, revision, key)
 }
 
-// readiness says why the node is of no use, empty when it is, and what is not as its file says all the same. A recipe that
-// cannot judge takes the node from no other one: it is a reason only where none judges, or while those of the start are
-// still being loaded.
-func (c *catalog) readiness() (reasons, warnings []string) {
+// Readiness says why the node is of no use, empty when it is, and what is not as its file says all the same. A recipe
+// that cannot judge takes the node from no other one: it is a reason only where none judges, or while those of the
+// start are still being loaded.
+func (c *Catalog) Readiness() (reasons, warnings []string) {
 	warnings = c.Problems()
 	files, steps := c.files(), c.steps()
 	c.mu.RLock()
@@ -191,32 +192,32 @@ func (c *catalog) readiness() (reasons, warnings []string) {
 	switch {
 	case !c.scanned:
 		reasons = append(reasons, "recipes are being read")
-	case len(c.inForce) == 0 && c.unreadable != nil:
+	case len(c.active) == 0 && c.unreadable != nil:
 		reasons = append(reasons, fmt.Sprintf("there is no recipe: recipes.dir cannot be read: %v", c.unreadable))
-	case len(c.inForce) == 0:
+	case len(c.active) == 0:
 		reasons = append(reasons, "there is no recipe: put one into recipes.dir")
 	}
 	var idle []string
 	judges := false
-	for _, name := range slices.Sorted(maps.Keys(c.inForce)) {
-		r := c.inForce[name]
+	for _, name := range slices.Sorted(maps.Keys(c.active)) {
+		r := c.active[name]
 		if r.err == nil {
 			judges = true
 		} else {
-			idle = append(idle, fmt.Sprintf("recipe %q: %s", name, r.why(steps)))
+			idle = append(idle, fmt.Sprintf("recipe %q: %s", name, r.reason(steps)))
 		}
 		for _, note := range r.notes(files) {
 			warnings = append(warnings, fmt.Sprintf("recipe %q: %s", name, note))
 		}
 	}
-	if judges && c.tried {
+	if judges && c.startupDone {
 		return reasons, append(warnings, idle...)
 	}
 	return append(reasons, idle...), warnings
 }
 
 // Problems implements server.Catalog.
-func (c *catalog) Problems() []string {
+func (c *Catalog) Problems() []string {
 	files := c.files()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -224,21 +225,21 @@ func (c *catalog) Problems() []string {
 	if c.unreadable != nil {
 		list = append(list, fmt.Sprintf("recipes.dir cannot be read, recipes stay in force as they are: %v", c.unreadable))
 	}
-	for _, fault := range files.strangers() {
+	for _, fault := range files.unnamedErrors() {
 		list = append(list, "recipe file not taken: "+fault)
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.lost)) {
+	for _, name := range slices.Sorted(maps.Keys(c.restoreErrors)) {
 		if name == "" {
-			list = append(list, c.lost[name].Error())
+			list = append(list, c.restoreErrors[name].Error())
 			continue
 		}
-		list = append(list, fmt.Sprintf("recipe %q: %v", name, c.lost[name]))
+		list = append(list, fmt.Sprintf("recipe %q: %v", name, c.restoreErrors[name]))
 	}
 	return list
 }
 
 // Models implements server.Catalog.
-func (c *catalog) Models() []server.ModelStatus {
+func (c *Catalog) Models() []server.ModelStatus {
 	loaded := map[inspection.ModelRef]inference.Status{}
 	for _, s := range c.engine.Models() {
 		loaded[s.Model] = s
@@ -265,8 +266,8 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 	}
 	if l, ok := loaded[s.Ref]; ok {
 		s.State, s.Provider = modelStates[l.State], l.Device
-		said := slices.Concat([]string{l.Message}, l.Refused, l.Fallbacks, []string{l.Skips, e.Note})
-		s.Message = strings.Join(slices.DeleteFunc(said, func(text string) bool { return text == "" }), "; ")
+		messages := slices.Concat([]string{l.Message}, l.Refused, l.Fallbacks, []string{l.Skips, e.Note})
+		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool { return text == "" }), "; ")
 		if len(l.BatchSizes) > 0 {
 			s.BatchSizes = l.BatchSizes
 		}
@@ -286,7 +287,7 @@ var modelStates = map[inference.State]server.ModelState{
 }
 
 // Model implements server.Catalog.
-func (c *catalog) Model(name, version string) (server.ModelStatus, string, error) {
+func (c *Catalog) Model(name, version string) (server.ModelStatus, string, error) {
 	m, err := c.models.Get(name, version)
 	if err != nil {
 		return server.ModelStatus{}, "", err
@@ -300,7 +301,7 @@ func (c *catalog) Model(name, version string) (server.ModelStatus, string, error
 }
 
 // ProfileModel implements server.Catalog.
-func (c *catalog) ProfileModel(ctx context.Context, name, version string, again bool) (server.ModelProfile, error) {
+func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again bool) (server.ModelProfile, error) {
 	p, err := c.engine.Profile(ctx, name, version, again)
 	if err != nil {
 		return server.ModelProfile{}, err
@@ -327,4 +328,17 @@ func profilePoint(p plan.Point) server.ProfilePoint {
 	return server.ProfilePoint{
 		Variant: p.Variant, Threads: p.Threads, Callers: p.Callers, Batch: p.Batch, Median: p.Median, P99: p.P99, Rate: p.Rate(), Runs: p.Runs,
 	}
+}
+
+// EachReady calls visit with the digests of each recipe that can judge now and of its model. visit must not call the
+// catalog. The returned channel is closed when the set may have changed.
+func (c *Catalog) EachReady(visit func(recipe, model string)) (changed <-chan struct{}) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, r := range c.active {
+		if r.err == nil {
+			visit(r.recipe.Digest, r.model.Digest)
+		}
+	}
+	return c.changed
 }

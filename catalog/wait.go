@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -10,21 +10,25 @@ import (
 )
 
 var (
-	// errLoading is a ruling's while its first model is being loaded.
+	// errLoading is a binding's while its first model is being loaded.
 	errLoading = fmt.Errorf("%w: its model is being loaded", inspection.ErrNotReady)
-	// errStopped is a ruling's when the node was told to stop before its model was loaded.
+	// errStopped is a binding's when the node was told to stop before its model was loaded.
 	errStopped = fmt.Errorf("%w: the node is shutting down", inspection.ErrNotReady)
 )
 
-// patient is the engine for frames that may come before their recipe's model is loaded: they wait for it while there is
-// time. The desk answers by the fallback when there is none left.
-type patient struct {
+// WaitForModel wraps next for frames that arrive before their recipe's model is loaded. They wait until their deadline,
+// and then fail with inspection.ErrNotReady.
+func (c *Catalog) WaitForModel(next inspection.Inspector) inspection.Inspector {
+	return waitForModel{next, c}
+}
+
+type waitForModel struct {
 	inspection.Inspector
-	catalog *catalog
+	catalog *Catalog
 }
 
 // Inspect implements inspection.Inspector.
-func (p patient) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	if job.Recipe != nil && job.Model == (inspection.ModelRef{}) {
 		r, model, err := p.catalog.await(ctx, job.Recipe.Name, job.Deadline)
 		if err != nil { // of whatever kind it is for the model, for the frame it is that
@@ -34,13 +38,14 @@ func (p patient) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	}
 	j, err := p.Inspector.Inspect(ctx, job)
 	if err == nil && job.Recipe != nil && len(job.Recipe.Unsized()) > 0 {
-		p.catalog.sizes.see(job.Recipe.Name, job.Frame.View, j.Facts)
+		p.catalog.sizes.record(job.Recipe.Name, job.Frame.View, j.Facts)
 	}
 	return j, err
 }
 
-// await resolves a recipe once its model is no longer being loaded. At the deadline (zero: none) it is still ErrNotReady.
-func (c *catalog) await(ctx context.Context, name string, deadline time.Time) (*inspection.Recipe, inspection.ModelRef, error) {
+// await resolves a recipe once its model is no longer being loaded. At the deadline (zero: none) it is still
+// ErrNotReady.
+func (c *Catalog) await(ctx context.Context, name string, deadline time.Time) (*inspection.Recipe, inspection.ModelRef, error) {
 	if !deadline.IsZero() {
 		var stop context.CancelFunc
 		ctx, stop = context.WithDeadline(ctx, deadline)
@@ -62,22 +67,22 @@ func (c *catalog) await(ctx context.Context, name string, deadline time.Time) (*
 	}
 }
 
-// ring wakes those who wait for a ruling. mu is held.
-func (c *catalog) ring() {
+// notifyChanged wakes those who wait for a binding. mu is held.
+func (c *Catalog) notifyChanged() {
 	close(c.changed)
 	c.changed = make(chan struct{})
 }
 
 // stopLoading lets nobody wait for a model that will not come.
-func (c *catalog) stopLoading() {
+func (c *Catalog) stopLoading() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer c.ring()
-	for name, r := range c.inForce {
+	defer c.notifyChanged()
+	for name, r := range c.active {
 		if errors.Is(r.err, errLoading) {
 			stopped := *r
 			stopped.err = errStopped
-			c.inForce[name] = &stopped
+			c.active[name] = &stopped
 		}
 	}
 }

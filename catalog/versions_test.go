@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -17,25 +17,25 @@ import (
 
 const spots = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\noutput: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
 
-// stocked is a shop whose repository holds two versions of the model m, of which the first is active.
-func stocked(t *testing.T) *shop {
+// withVersions is a shop whose repository holds two versions of the model m, of which the first is active.
+func withVersions(t *testing.T) *fixture {
 	t.Helper()
 	fsys := fstest.MapFS{"m/active": {Data: []byte("1")}}
 	for _, v := range []string{"1", "2"} {
 		fsys["m/"+v+"/model.onnx"], fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte("g" + v)}, &fstest.MapFile{Data: []byte(spots)}
 	}
 	dir := t.TempDir()
-	repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "models"), Record: filepath.Join(dir, recordFile), MaxBytes: 1 << 20}, models.Root{Name: "here", FS: fsys})
+	repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "models"), Record: filepath.Join(dir, "activations.jsonl"), MaxBytes: 1 << 20}, models.Root{Name: "here", FS: fsys})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newShop(t, time.Hour)
+	s := newFixture(t, time.Hour)
 	s.models = repo
 	return s
 }
 
 // recipe writes a recipe of its own name into the folder.
-func (s *shop) recipe(name string) {
+func (s *fixture) recipe(name string) {
 	s.t.Helper()
 	text := "name: " + name + "\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: 1s\n"
 	if err := os.WriteFile(filepath.Join(s.dir, name+".yaml"), []byte(text), 0o600); err != nil {
@@ -43,7 +43,7 @@ func (s *shop) recipe(name string) {
 	}
 }
 
-func (s *shop) version(name string) string {
+func (s *fixture) version(name string) string {
 	_, m, err := s.Resolve(name)
 	if err != nil {
 		return ""
@@ -54,7 +54,7 @@ func (s *shop) version(name string) string {
 var toTwo = server.Activation{Model: "m", To: "2", By: "ann"}
 
 func TestAnActivationSwitchesEveryRecipeThatFollows(t *testing.T) {
-	s := stocked(t)
+	s := withVersions(t)
 	s.recipe("a")
 	s.recipe("b")
 	s.start()
@@ -69,7 +69,7 @@ func TestAnActivationSwitchesEveryRecipeThatFollows(t *testing.T) {
 
 // A version that does not fit one recipe is let go for the others too, and all stay as they are.
 func TestAnActivationThatFailsForOneRecipeIsUndoneForAll(t *testing.T) {
-	s := stocked(t)
+	s := withVersions(t)
 	for _, name := range []string{"a", "b", "c"} {
 		s.recipe(name)
 	}
@@ -91,9 +91,10 @@ func TestAnActivationThatFailsForOneRecipeIsUndoneForAll(t *testing.T) {
 	}
 }
 
-// A recipe that cannot judge, for a reason of its own, keeps nobody from a new version; one that an activation mends judges.
+// A recipe that cannot judge, for a reason of its own, keeps nobody from a new version; one that an activation mends
+// judges.
 func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
-	s := stocked(t)
+	s := withVersions(t)
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
 		if r.Name != "a" {
 			return errors.New("no template")
@@ -121,10 +122,11 @@ func TestARecipeThatCannotJudgeHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-// Six recipes judge beside a draft that names no model: the node stays in service and says which one does not judge. That none
-// judges is a reason to send frames elsewhere, and so is that the recipes of the start are still being loaded.
+// Six recipes judge beside a draft that names no model: the node stays in service and says which one does not judge.
+// That none judges is a reason to send frames elsewhere, and so is that the recipes of the start are still being
+// loaded.
 func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
-	s := stocked(t)
+	s := withVersions(t)
 	loading, loaded := make(chan string), make(chan error)
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
 		loading <- r.Name
@@ -161,7 +163,7 @@ func TestARecipeThatCannotJudgeTakesTheNodeFromNoOther(t *testing.T) {
 
 // A node that is told to stop gives up an activation that is under way, and begins none.
 func TestAnActivationEndsWithTheNode(t *testing.T) {
-	s := stocked(t)
+	s := withVersions(t)
 	s.recipe("a")
 	stop := s.start()
 	s.until("it judges", func() bool { return s.version("a") == "1" })
@@ -186,15 +188,16 @@ func TestAnActivationEndsWithTheNode(t *testing.T) {
 	}
 }
 
-// A revision that is being loaded for the version before is not overtaken: it is in force first, and follows the switch.
+// A revision that is being loaded for the version before is not overtaken: it is in force first, and follows the
+// switch.
 func TestARevisionUnderWayFollowsTheSwitch(t *testing.T) {
-	s := stocked(t)
+	s := withVersions(t)
 	loading, loaded := make(chan struct{}), make(chan struct{})
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
 		hasty, cancel := context.WithCancel(t.Context())
 		cancel()
 		for range 30 { // a turn that is free would be taken by half of them
-			if done, err := s.begin(hasty); err == nil {
+			if done, err := s.lockSwitch(hasty); err == nil {
 				t.Error("an activation may overtake the revision")
 				done()
 			}
@@ -230,11 +233,11 @@ func TestTheOnlyVersionIsRemovedWhereNoRecipeNamesTheModel(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "models"), Record: filepath.Join(dir, recordFile), MaxBytes: 1 << 20})
+		repo, err := models.OpenWritable(models.Writable{Dir: filepath.Join(dir, "models"), Record: filepath.Join(dir, "activations.jsonl"), MaxBytes: 1 << 20})
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := newShop(t, time.Hour)
+		s := newFixture(t, time.Hour)
 		s.models = repo
 		if named {
 			s.recipe("a")

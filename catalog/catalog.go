@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// preparer makes a recipe's model ready. The engine is one.
-type preparer interface {
+// Engine makes a recipe's model ready. inference.Engine implements it.
+type Engine interface {
 	// Prepare loads and warms the model that the recipe names, and pins it for this recipe until Release.
 	Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error)
 	// PrepareOn is Prepare with another version of the model than the one that the recipe names now.
@@ -35,38 +35,37 @@ type preparer interface {
 // before it reaches the engine, and must find there what it was resolved to.
 const linger = 10 * time.Second
 
-// catalog knows which recipe revision is in force under each name and which model version judges for it. A new revision
-// comes into force when its model is warm; until then, and when it cannot be made ready, the one before stays. So it is with
-// another version of a model, see versions.go.
+// Catalog knows which recipe revision is in force under each name and which model version judges for it. A new revision
+// comes into force when its model is warm; until then, and when it cannot be made ready, the one before stays. So it is
+// with another version of a model, see versions.go.
 //
-// One goroutine runs; everything else may be called from any.
-type catalog struct {
-	engine preparer
-	models *models.Repository
-	store  *store.Store
-	folder *recipe.Folder // nil: no directory of recipes is configured
-	linger time.Duration
-	log    *slog.Logger
-	// publish records an activation, as models.Repository.Activate does.
-	publish func(context.Context, models.Activation) (models.Activation, bool, error)
+// One goroutine calls Run; everything else may be called from any.
+type Catalog struct {
+	engine  Engine
+	models  *models.Repository
+	store   *store.Store
+	folder  *recipe.Folder // nil: no directory of recipes is configured
+	linger  time.Duration
+	log     *slog.Logger
+	publish Publisher
 
 	retiring  sync.WaitGroup // replaced revisions that linger
-	entered   chan struct{}  // closed when the recipes of the start are known, or run has ended
-	switching chan struct{}  // holds one while a revision or a version is brought into force, and for good when run has ended
-	ending    chan struct{}  // closed when run ends
+	firstScan chan struct{}  // closed when the recipes of the start are known, or Run has ended
+	switching chan struct{}  // holds one while a revision or a version is brought into force, and for good when Run has ended
+	ending    chan struct{}  // closed when Run ends
 	sizes     sizes
 
-	mu         sync.RWMutex
-	changed    chan struct{}      // closed, and replaced, when a ruling changes
-	inForce    map[string]*ruling // a ruling is never changed, but replaced
-	lost       map[string]error   // why a recipe that the store knows could not be restored; under "" why none could
-	scanned    bool               // the directory was looked at once
-	tried      bool               // each recipe of the start is in force, or cannot be
-	unreadable error              // why it cannot be looked at now
+	mu            sync.RWMutex
+	changed       chan struct{}       // closed, and replaced, when a binding changes
+	active        map[string]*binding // a binding is never changed, but replaced
+	restoreErrors map[string]error    // why a recipe that the store knows could not be restored; under "" why none could
+	scanned       bool                // the directory was looked at once
+	startupDone   bool                // each recipe of the start is in force, or cannot be
+	unreadable    error               // why it cannot be looked at now
 }
 
-// ruling is a recipe under its name, and why it may not judge.
-type ruling struct {
+// binding is a recipe revision with the model version that judges for it, or the reason why none does.
+type binding struct {
 	candidate
 	model inspection.ModelRef
 	err   error // nil: ready
@@ -79,17 +78,20 @@ type candidate struct {
 	file     string    // that states it; empty where it was restored
 	imported time.Time // when the store got it
 	sizes    *sizes    // of the pictures that came for it
-	// restored: no file stated it when the node started, and the store's latest revision was taken. suspects are the files
-	// of which each may be its own, as none of them could be taken; none where the whole directory could not be read.
+	// restored: no file stated it when the node started, and the store's latest revision was taken. suspects are the
+	// files of which each may be its own, as none of them could be taken; none where the whole directory could not be
+	// read.
 	restored bool
 	suspects []string
 }
 
-func newCatalog(engine preparer, repo *models.Repository, st *store.Store, dir string, log *slog.Logger) (*catalog, error) {
-	c := &catalog{
-		engine: engine, models: repo, store: st, linger: linger, log: log, entered: make(chan struct{}), changed: make(chan struct{}),
+// New returns a catalog of the recipes in dir, which Run reads. An empty dir means no recipes. It fails if dir cannot
+// be opened.
+func New(engine Engine, repo *models.Repository, st *store.Store, dir string, log *slog.Logger) (*Catalog, error) {
+	c := &Catalog{
+		engine: engine, models: repo, store: st, linger: linger, log: log, firstScan: make(chan struct{}), changed: make(chan struct{}),
 		switching: make(chan struct{}, 1), ending: make(chan struct{}),
-		inForce: map[string]*ruling{}, lost: map[string]error{},
+		active: map[string]*binding{}, restoreErrors: map[string]error{},
 	}
 	c.publish = func(_ context.Context, a models.Activation) (models.Activation, bool, error) {
 		return c.models.Activate(a)
@@ -112,13 +114,14 @@ func (r revisions) Import(ctx context.Context, name, digest string, yaml []byte,
 	return r.ImportRecipe(ctx, name, digest, yaml, templates)
 }
 
-// run loads the directory's recipes and follows their changes until ctx ends. every 0: only at start. It is called once.
-func (c *catalog) run(ctx context.Context, every time.Duration) {
-	known := sync.OnceFunc(func() { close(c.entered) })
+// Run loads the directory's recipes and follows their changes until ctx ends. every 0: only at start. It is called
+// once.
+func (c *Catalog) Run(ctx context.Context, every time.Duration) {
+	known := sync.OnceFunc(func() { close(c.firstScan) })
 	defer known()
-	defer c.end()
+	defer c.shutdown()
 	if c.folder == nil {
-		c.enter(nil, nil, nil)
+		c.register(nil, nil, nil)
 		known()
 		<-ctx.Done()
 		return
@@ -128,7 +131,7 @@ func (c *catalog) run(ctx context.Context, every time.Duration) {
 		c.prepare(ctx, n)
 	}
 	c.mu.Lock()
-	c.tried = true
+	c.startupDone = true
 	c.mu.Unlock()
 	if every <= 0 {
 		<-ctx.Done()
@@ -148,9 +151,12 @@ func (c *catalog) run(ctx context.Context, every time.Duration) {
 	}
 }
 
+// Scanned returns a channel that is closed when the first scan has made its recipes known, or Run has ended.
+func (c *Catalog) Scanned() <-chan struct{} { return c.firstScan }
+
 // scan looks at the directory once, makes what is new known, and returns what is to be prepared. The first scan also
 // restores what is missed; known is called when its recipes are.
-func (c *catalog) scan(ctx context.Context, first bool, known func()) []candidate {
+func (c *Catalog) scan(ctx context.Context, first bool, known func()) []candidate {
 	changes, unreadable := c.folder.Scan(ctx)
 	if ctx.Err() != nil {
 		return nil
@@ -169,28 +175,28 @@ func (c *catalog) scan(ctx context.Context, first bool, known func()) []candidat
 	for i := range next {
 		next[i].sizes = &c.sizes
 	}
-	c.enter(next, lost, unreadable)
+	c.register(next, lost, unreadable)
 	known()
-	c.recallSizes(ctx, next)
+	c.loadSizes(ctx, next)
 	return next
 }
 
 // withdraw takes back recipes that never judged and whose file was removed: nothing is in force that could stay so.
-func (c *catalog) withdraw() {
+func (c *Catalog) withdraw() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range c.folder.Status() {
-		if r := c.inForce[s.Name]; s.Removed && r != nil && r.err != nil {
+		if r := c.active[s.Name]; s.Removed && r != nil && r.err != nil {
 			c.folder.Withdraw(s.Name)
-			delete(c.inForce, s.Name)
-			c.ring()
+			delete(c.active, s.Name)
+			c.notifyChanged()
 			c.log.Info("recipe is withdrawn: it never judged, and its file was removed", "recipe", s.Name, "file", s.File)
 		}
 	}
 }
 
 // importedAt returns when the store got a revision; zero where it cannot say.
-func (c *catalog) importedAt(ctx context.Context, r *inspection.Recipe) time.Time {
+func (c *Catalog) importedAt(ctx context.Context, r *inspection.Recipe) time.Time {
 	all, err := c.store.RecipeRevisions(ctx, r.Name)
 	if err != nil {
 		c.log.Warn("cannot read when a recipe was imported", "recipe", r.Name, "error", err)
@@ -204,26 +210,26 @@ func (c *catalog) importedAt(ctx context.Context, r *inspection.Recipe) time.Tim
 	return time.Time{}
 }
 
-// enter makes recipes known that were not: their fallback answers until their model is warm.
-func (c *catalog) enter(next []candidate, lost map[string]error, unreadable error) {
+// register makes recipes known that were not: their fallback answers until their model is warm.
+func (c *Catalog) register(next []candidate, lost map[string]error, unreadable error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if unreadable != nil && (c.unreadable == nil || c.unreadable.Error() != unreadable.Error()) {
 		c.log.Error("recipes.dir cannot be read; recipes stay in force as they are", "error", unreadable)
 	}
 	c.scanned, c.unreadable = true, unreadable
-	maps.Copy(c.lost, lost)
+	maps.Copy(c.restoreErrors, lost)
 	for _, n := range next {
-		delete(c.lost, n.recipe.Name)
-		if c.inForce[n.recipe.Name] == nil {
-			c.inForce[n.recipe.Name] = &ruling{candidate: n, err: errLoading}
+		delete(c.restoreErrors, n.recipe.Name)
+		if c.active[n.recipe.Name] == nil {
+			c.active[n.recipe.Name] = &binding{candidate: n, err: errLoading}
 		}
 	}
 }
 
 // prepare makes a revision's model ready, puts it into force, and lets go of the one before.
-func (c *catalog) prepare(ctx context.Context, n candidate) {
-	done, err := c.begin(ctx)
+func (c *Catalog) prepare(ctx context.Context, n candidate) {
+	done, err := c.lockSwitch(ctx)
 	if err != nil {
 		return
 	}
@@ -250,25 +256,26 @@ func (c *catalog) prepare(ctx context.Context, n candidate) {
 	}
 }
 
-// adopt puts a revision into force, or says beside the one that stays why it could not be. It returns what was replaced.
-func (c *catalog) adopt(n candidate, model inspection.ModelRef, err error) *ruling {
+// adopt puts a revision into force, or says beside the one that stays why it could not be. It returns what was
+// replaced.
+func (c *Catalog) adopt(n candidate, model inspection.ModelRef, err error) *binding {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer c.ring()
-	old := c.inForce[n.recipe.Name]
+	defer c.notifyChanged()
+	old := c.active[n.recipe.Name]
 	if err != nil && old != nil && old.err == nil {
 		stays := *old
 		stays.newer = fmt.Errorf("revision %d cannot judge: %w", n.recipe.Revision, err)
-		c.inForce[n.recipe.Name] = &stays
+		c.active[n.recipe.Name] = &stays
 		return nil
 	}
-	c.inForce[n.recipe.Name] = &ruling{candidate: n, model: model, err: err}
+	c.active[n.recipe.Name] = &binding{candidate: n, model: model, err: err}
 	return old
 }
 
-// retire lets go of a revision once its last frames are with the engine, which finishes them. When run ends it does not:
-// a node that drains still answers frames, and the engine's Close frees everything.
-func (c *catalog) retire(old *ruling) {
+// retire lets go of a revision once its last frames are with the engine, which finishes them. When Run ends it does
+// not: a node that drains still answers frames, and the engine's Close frees everything.
+func (c *Catalog) retire(old *binding) {
 	timer := time.NewTimer(c.linger)
 	defer timer.Stop()
 	select {
@@ -279,10 +286,10 @@ func (c *catalog) retire(old *ruling) {
 }
 
 // Resolve implements server.Catalog.
-func (c *catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
+func (c *Catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	r := c.inForce[name]
+	r := c.active[name]
 	if r == nil {
 		return nil, inspection.ModelRef{}, c.unknown(name)
 	}
@@ -293,8 +300,8 @@ func (c *catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 }
 
 // unknown is the error for a name that no recipe has. mu is held.
-func (c *catalog) unknown(name string) error {
-	names := slices.Sorted(maps.Keys(c.inForce))
+func (c *Catalog) unknown(name string) error {
+	names := slices.Sorted(maps.Keys(c.active))
 	have := fmt.Sprintf("%q", names)
 	switch {
 	case len(names) == 0:
@@ -305,4 +312,4 @@ func (c *catalog) unknown(name string) error {
 	return fmt.Errorf("%w %q: this node has %s", inspection.ErrUnknownRecipe, name, have)
 }
 
-var _ server.Catalog = (*catalog)(nil)
+var _ server.Catalog = (*Catalog)(nil)

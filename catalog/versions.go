@@ -1,12 +1,9 @@
-package node
+package catalog
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/assay-vision/assay/inference"
@@ -15,35 +12,10 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// Names within the data directory.
-const (
-	pushedModels = "models"            // versions that were pushed, where models.dir is not set
-	recordFile   = "activations.jsonl" // which version of each model became active when, by whom and why
-)
-
-// openModels opens the repository: models.dir, what was pushed into the data directory, and the models that ship.
-func openModels(cfg Config) (*models.Repository, error) {
-	own := filepath.Join(cfg.Node.DataDir, pushedModels)
-	w := models.Writable{
-		Dir: cfg.Models.Dir, Record: filepath.Join(cfg.Node.DataDir, recordFile), MaxBytes: int64(cfg.Models.UploadBytes)}
-	var behind []models.Root
-	if w.Dir == "" {
-		w.Dir = own
-	} else if _, err := os.Stat(own); err == nil {
-		behind = append(behind, models.Dir(own))
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("open the model repository: %w", err)
-	}
-	repo, err := models.OpenWritable(w, append(behind, models.Shipped())...)
-	if err != nil {
-		return nil, fmt.Errorf("open the model repository (models.dir): %w", err)
-	}
-	return repo, nil
-}
-
-// begin waits for its turn to bring a revision or a version into force: one is at a time, so that each finds settled what the
-// one before did. ctx ends the waiting; after run has ended nothing begins. The error wraps inspection.ErrClosed or is ctx's.
-func (c *catalog) begin(ctx context.Context) (done func(), err error) {
+// lockSwitch waits for its turn to bring a revision or a version into force: one is at a time, so that each finds
+// settled what the one before did. ctx ends the waiting; after Run has ended nothing begins. The error wraps
+// inspection.ErrClosed or is ctx's.
+func (c *Catalog) lockSwitch(ctx context.Context) (done func(), err error) {
 	select {
 	case c.switching <- struct{}{}:
 		return func() { <-c.switching }, nil
@@ -54,15 +26,15 @@ func (c *catalog) begin(ctx context.Context) (done func(), err error) {
 	}
 }
 
-// end lets nothing begin any more, and waits for what goes on.
-func (c *catalog) end() {
+// shutdown lets nothing begin any more, and waits for what goes on.
+func (c *Catalog) shutdown() {
 	close(c.ending)
 	c.switching <- struct{}{}
 	c.retiring.Wait()
 }
 
-// untilEnd returns a context that ends when ctx does or when run ends.
-func (c *catalog) untilEnd(ctx context.Context) (context.Context, context.CancelFunc) {
+// untilEnd returns a context that ends when ctx does or when Run ends.
+func (c *Catalog) untilEnd(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := make(chan struct{})
 	c.retiring.Go(func() {
@@ -76,7 +48,7 @@ func (c *catalog) untilEnd(ctx context.Context) (context.Context, context.Cancel
 }
 
 // BeginUpload implements server.Versions.
-func (c *catalog) BeginUpload(name, version string) (server.Upload, error) {
+func (c *Catalog) BeginUpload(name, version string) (server.Upload, error) {
 	u, err := c.models.Begin(name, version)
 	if err != nil {
 		return nil, err
@@ -85,8 +57,8 @@ func (c *catalog) BeginUpload(name, version string) (server.Upload, error) {
 }
 
 // Activate implements server.Versions.
-func (c *catalog) Activate(ctx context.Context, by server.Activation) (server.Activation, bool, error) {
-	done, err := c.begin(ctx)
+func (c *Catalog) Activate(ctx context.Context, by server.Activation) (server.Activation, bool, error) {
+	done, err := c.lockSwitch(ctx)
 	if err != nil {
 		return server.Activation{}, false, err
 	}
@@ -96,8 +68,8 @@ func (c *catalog) Activate(ctx context.Context, by server.Activation) (server.Ac
 }
 
 // Rollback implements server.Versions.
-func (c *catalog) Rollback(ctx context.Context, by server.Activation) (server.Activation, error) {
-	done, err := c.begin(ctx)
+func (c *Catalog) Rollback(ctx context.Context, by server.Activation) (server.Activation, error) {
+	done, err := c.lockSwitch(ctx)
 	if err != nil {
 		return server.Activation{}, err
 	}
@@ -110,9 +82,10 @@ func (c *catalog) Rollback(ctx context.Context, by server.Activation) (server.Ac
 	return activation(a), err
 }
 
-// switchTo activates a version: it is loaded, warmed and checked, made ready for every recipe that names the model without a
-// version, recorded, and then put into force for all of them at once. Until then, and on any error, the version before judges.
-func (c *catalog) switchTo(ctx context.Context, a models.Activation) (models.Activation, bool, error) {
+// switchTo activates a version: it is loaded, warmed and checked, made ready for every recipe that names the model
+// without a version, recorded, and then put into force for all of them at once. Until then, and on any error, the
+// version before judges.
+func (c *Catalog) switchTo(ctx context.Context, a models.Activation) (models.Activation, bool, error) {
 	ctx, cancel := c.untilEnd(ctx)
 	defer cancel()
 	start := time.Now()
@@ -138,7 +111,7 @@ func (c *catalog) switchTo(ctx context.Context, a models.Activation) (models.Act
 }
 
 // refused says which version stays.
-func (c *catalog) refused(a models.Activation, err error) error {
+func (c *Catalog) refused(a models.Activation, err error) error {
 	stays := "no version is active"
 	if m, gerr := c.models.Get(a.Model, ""); gerr == nil {
 		stays = fmt.Sprintf("version %s stays active", m.Ref.Version)
@@ -147,15 +120,16 @@ func (c *catalog) refused(a models.Activation, err error) error {
 	return fmt.Errorf("%w; %s", err, stays)
 }
 
-// prepareOn makes a version ready for the recipes that name its model without a version, and returns their rulings on it. A
-// recipe that cannot judge now, for a reason of its own, holds up no other. What is returned beside an error is prepared too.
-func (c *catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*ruling, error) {
-	var next []*ruling
-	for _, r := range c.follow(ref) {
+// prepareOn makes a version ready for the recipes that name its model without a version, and returns their bindings on
+// it. A recipe that cannot judge now, for a reason of its own, holds up no other. What is returned beside an error is
+// prepared too.
+func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*binding, error) {
+	var next []*binding
+	for _, r := range c.bindingsBehind(ref) {
 		got, err := c.engine.PrepareOn(ctx, r.recipe, ref.Version)
 		switch {
 		case err == nil:
-			next = append(next, &ruling{candidate: r.candidate, model: got, newer: r.newer})
+			next = append(next, &binding{candidate: r.candidate, model: got, newer: r.newer})
 		case r.err == nil || errors.Is(r.err, errLoading) || ctx.Err() != nil:
 			return next, err
 		}
@@ -163,12 +137,13 @@ func (c *catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*ru
 	return next, nil
 }
 
-// follow returns the rulings whose recipes name a model without a version, and do not judge with this one already.
-func (c *catalog) follow(ref inspection.ModelRef) []*ruling {
+// bindingsBehind returns the bindings whose recipes name a model without a version, and do not judge with this one
+// already.
+func (c *Catalog) bindingsBehind(ref inspection.ModelRef) []*binding {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	var out []*ruling
-	for _, r := range c.inForce {
+	var out []*binding
+	for _, r := range c.active {
 		m := r.recipe.Model
 		if m.Name == ref.Name && m.Version == "" && (r.err != nil || r.model != ref) {
 			out = append(out, r)
@@ -177,7 +152,7 @@ func (c *catalog) follow(ref inspection.ModelRef) []*ruling {
 	return out
 }
 
-func (c *catalog) releaseAll(all []*ruling) {
+func (c *Catalog) releaseAll(all []*binding) {
 	for _, r := range all {
 		if r.err == nil {
 			c.engine.Release(r.recipe, r.model)
@@ -185,22 +160,23 @@ func (c *catalog) releaseAll(all []*ruling) {
 	}
 }
 
-// adoptAll puts rulings into force, all at once, and lets go of those before. A recipe that was withdrawn meanwhile is left out.
-func (c *catalog) adoptAll(next []*ruling) {
-	var replaced, gone []*ruling
+// adoptAll puts bindings into force, all at once, and lets go of those before. A recipe that was withdrawn meanwhile is
+// left out.
+func (c *Catalog) adoptAll(next []*binding) {
+	var replaced, gone []*binding
 	c.mu.Lock()
 	for _, n := range next {
-		old := c.inForce[n.recipe.Name]
+		old := c.active[n.recipe.Name]
 		if old == nil || old.recipe != n.recipe {
 			gone = append(gone, n)
 			continue
 		}
-		c.inForce[n.recipe.Name] = n
+		c.active[n.recipe.Name] = n
 		if old.err == nil {
 			replaced = append(replaced, old)
 		}
 	}
-	c.ring()
+	c.notifyChanged()
 	c.mu.Unlock()
 	c.releaseAll(gone)
 	for _, old := range replaced {
@@ -209,13 +185,13 @@ func (c *catalog) adoptAll(next []*ruling) {
 }
 
 // RemoveModel implements server.Versions.
-func (c *catalog) RemoveModel(ctx context.Context, name, version string) error {
-	done, err := c.begin(ctx)
+func (c *Catalog) RemoveModel(ctx context.Context, name, version string) error {
+	done, err := c.lockSwitch(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := c.needed(name, version); err != nil {
+	if err := c.checkUnused(name, version); err != nil {
 		return err
 	}
 	if err := c.models.Remove(name, version); err != nil {
@@ -225,13 +201,13 @@ func (c *catalog) RemoveModel(ctx context.Context, name, version string) error {
 	return nil
 }
 
-// needed says who needs a version. That the active one stays where there are others the repository sees to.
-func (c *catalog) needed(name, version string) error {
+// checkUnused says who needs a version. That the active one stays where there are others the repository sees to.
+func (c *Catalog) checkUnused(name, version string) error {
 	active, err := c.models.Get(name, "")
 	isActive := err == nil && active.Ref.Version == version
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	for _, r := range c.inForce {
+	for _, r := range c.active {
 		m := r.recipe.Model
 		switch {
 		case m.Name != name:
@@ -250,7 +226,7 @@ func (c *catalog) needed(name, version string) error {
 }
 
 // Activations implements server.Versions.
-func (c *catalog) Activations(name string) []server.Activation {
+func (c *Catalog) Activations(name string) []server.Activation {
 	var out []server.Activation
 	for _, a := range c.models.History(name) {
 		out = append(out, activation(a))
@@ -262,4 +238,4 @@ func activation(a models.Activation) server.Activation {
 	return server.Activation{Model: a.Model, Act: string(a.Act), From: a.From, To: a.To, Digest: a.Digest, At: a.At, By: a.By, Peer: a.Peer, Reason: a.Reason}
 }
 
-var _ server.Versions = (*catalog)(nil)
+var _ server.Versions = (*Catalog)(nil)

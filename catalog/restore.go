@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -8,10 +8,11 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// restore returns what the store knows and no file states, as far as that may be for a fault: a file that cannot be taken
-// keeps the revision before it in force, across restarts too. Where every file is in order nothing is missed: a recipe whose
-// file was taken away is gone. next are the recipes that files state; lost says what could not be restored.
-func (c *catalog) restore(ctx context.Context, next []candidate, unreadable error) (restored []candidate, lost map[string]error) {
+// restore returns what the store knows and no file states, as far as that may be for a fault: a file that cannot be
+// taken keeps the revision before it in force, across restarts too. Where every file is in order nothing is missed: a
+// recipe whose file was taken away is gone. next are the recipes that files state; lost says what could not be
+// restored.
+func (c *Catalog) restore(ctx context.Context, next []candidate, unreadable error) (restored []candidate, lost map[string]error) {
 	var suspects []string
 	for _, s := range c.folder.Status() {
 		if s.Error != "" {
@@ -51,7 +52,7 @@ func (c *catalog) restore(ctx context.Context, next []candidate, unreadable erro
 }
 
 // stored reads a revision back from the store.
-func (c *catalog) stored(ctx context.Context, which store.RecipeRevision) (candidate, error) {
+func (c *Catalog) stored(ctx context.Context, which store.RecipeRevision) (candidate, error) {
 	kept, err := c.store.RecipeRevision(ctx, which.Name, which.Revision)
 	if err != nil {
 		return candidate{}, err

@@ -1,4 +1,4 @@
-package node
+package catalog
 
 import (
 	"context"
@@ -10,14 +10,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sizes remembers which pictures came for recipes that say something in pixels and not for which size of picture, so that
-// the line which is missing can be proposed.
+// sizes remembers which pictures came for recipes that say something in pixels and not for which size of picture, so
+// that the line which is missing can be proposed.
 type sizes struct {
 	mu   sync.Mutex
 	seen map[string]map[string]inspection.Size // by recipe and view, the last one's
 }
 
-func (s *sizes) see(recipe, view string, f *inspection.ImageFacts) {
+func (s *sizes) record(recipe, view string, f *inspection.ImageFacts) {
 	if f == nil || f.Width == 0 {
 		return
 	}
@@ -52,11 +52,11 @@ func (s *sizes) advice(r *inspection.Recipe) string {
 	return fmt.Sprintf("none of its frames can PASS: it does not say for which size of picture its %s hold: %s", strings.Join(r.InPixels(views[0]), ", "), write)
 }
 
-// recalled is how many results are looked through for the sizes of earlier frames.
-const recalled = 1000
+// sizeHistory is how many results are looked through for the sizes of earlier frames.
+const sizeHistory = 1000
 
-// recallSizes looks at the latest frames on record where one of the recipes has pixels without a size of picture.
-func (c *catalog) recallSizes(ctx context.Context, next []candidate) {
+// loadSizes looks at the latest frames on record where one of the recipes has pixels without a size of picture.
+func (c *Catalog) loadSizes(ctx context.Context, next []candidate) {
 	wanted := map[string]bool{}
 	for _, n := range next {
 		if len(n.recipe.Unsized()) > 0 {
@@ -66,7 +66,7 @@ func (c *catalog) recallSizes(ctx context.Context, next []candidate) {
 	if len(wanted) == 0 {
 		return
 	}
-	page, err := c.store.List(ctx, inspection.Query{Simulated: inspection.SimulatedInclude, Limit: recalled})
+	page, err := c.store.List(ctx, inspection.Query{Simulated: inspection.SimulatedInclude, Limit: sizeHistory})
 	if err != nil {
 		c.log.Warn("cannot read the sizes of earlier frames", "error", err)
 		return
@@ -75,7 +75,7 @@ func (c *catalog) recallSizes(ctx context.Context, next []candidate) {
 		r := page.Results[i]
 		for _, j := range r.Judgements {
 			if wanted[r.Frame.Recipe] {
-				c.sizes.see(r.Frame.Recipe, r.Frame.View, j.Facts)
+				c.sizes.record(r.Frame.Recipe, r.Frame.View, j.Facts)
 			}
 		}
 	}

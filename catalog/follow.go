@@ -1,0 +1,104 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// activationRetry is the pause before a version that failed to load is tried again.
+const activationRetry = 30 * time.Second
+
+// Publisher records an activation, as models.Repository.Activate does.
+type Publisher func(context.Context, models.Activation) (recorded models.Activation, changed bool, err error)
+
+// SetPublisher records activations through p instead of the local repository. Call it before Run.
+func (c *Catalog) SetPublisher(p Publisher) { c.publish = p }
+
+// Follower returns a function that applies the activations of all nodes. One goroutine calls it periodically; its error
+// names the versions that cannot judge here. read returns each model's history, the oldest activation first.
+func (c *Catalog) Follower(read func() map[string][]models.Activation) func(context.Context) error {
+	return activationFollower{catalog: c, read: read, attempts: map[string]activationAttempt{}}.follow
+}
+
+// activationFollower brings versions into force that were activated at any node.
+type activationFollower struct {
+	catalog  *Catalog
+	read     func() map[string][]models.Activation
+	attempts map[string]activationAttempt // by model
+}
+
+// activationAttempt is the last try to follow an activation.
+type activationAttempt struct {
+	of    models.Activation
+	local *models.Model // what this node had under the version's number; nil: nothing
+	at    time.Time
+	err   error
+}
+
+func (f activationFollower) follow(ctx context.Context) error {
+	c := f.catalog
+	done, err := c.lockSwitch(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	var errs []error
+	for model, history := range f.read() { // read after begin, so that it has this node's own last activation
+		a, last := history[len(history)-1], f.attempts[model]
+		local, _ := c.models.Get(model, a.To) // applyActivation reports why there is none
+		if !last.of.Same(a) || last.local != local || last.err != nil && time.Since(last.at) > activationRetry {
+			last = activationAttempt{of: a, local: local, err: c.applyActivation(ctx, history), at: time.Now()}
+			f.attempts[model] = last
+		}
+		errs = append(errs, last.err)
+	}
+	return errors.Join(errs...)
+}
+
+// applyActivation brings the last activation of a history into force. The version before judges while the new one
+// loads. If that fails, the recipes answer by their fallback: the old version may have been replaced because it misses
+// defects.
+func (c *Catalog) applyActivation(ctx context.Context, history []models.Activation) error {
+	a := history[len(history)-1]
+	err := c.models.Adopt(history)
+	behind := slices.DeleteFunc(c.bindingsBehind(inspection.ModelRef{Name: a.Model, Version: a.To, Digest: a.Digest}),
+		func(r *binding) bool { return errors.Is(r.err, errLoading) }) // those will load the active version
+	if len(behind) == 0 {
+		return err
+	}
+	if err == nil {
+		err = c.loadActive(ctx, a.Model)
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	err = fmt.Errorf("%w: %s@%s was activated for all nodes by %s and cannot judge on this one: push it here, or roll back (%s)",
+		inspection.ErrNotReady, a.Model, a.To, a.By, err.Error())
+	for i, r := range behind {
+		behind[i] = &binding{candidate: r.candidate, err: err}
+	}
+	c.adoptAll(behind)
+	return err
+}
+
+func (c *Catalog) loadActive(ctx context.Context, model string) error {
+	ref, release, err := c.engine.Hold(ctx, model, "")
+	if err != nil {
+		return err
+	}
+	defer release()
+	next, err := c.prepareOn(ctx, ref)
+	if err != nil {
+		c.releaseAll(next)
+		return err
+	}
+	c.adoptAll(next)
+	c.log.Info("model version is active, as on the other nodes", "model", model, "to", ref.Version, "digest", ref.Digest)
+	return nil
+}

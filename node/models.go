@@ -1,0 +1,37 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/models"
+)
+
+// Names within the data directory.
+const (
+	pushedModels = "models"            // versions that were pushed, where models.dir is not set
+	recordFile   = "activations.jsonl" // which version of each model became active when, by whom and why
+)
+
+// openModels opens the repository: models.dir, what was pushed into the data directory, and the models that ship.
+func openModels(cfg Config) (*models.Repository, error) {
+	own := filepath.Join(cfg.Node.DataDir, pushedModels)
+	w := models.Writable{
+		Dir: cfg.Models.Dir, Record: filepath.Join(cfg.Node.DataDir, recordFile), MaxBytes: int64(cfg.Models.UploadBytes)}
+	var behind []models.Root
+	if w.Dir == "" {
+		w.Dir = own
+	} else if _, err := os.Stat(own); err == nil {
+		behind = append(behind, models.Dir(own))
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("open the model repository: %w", err)
+	}
+	repo, err := models.OpenWritable(w, append(behind, models.Shipped())...)
+	if err != nil {
+		return nil, fmt.Errorf("open the model repository (models.dir): %w", err)
+	}
+	return repo, nil
+}
