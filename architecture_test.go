@@ -139,12 +139,17 @@ var house = []room{
 		path: "catalog",
 		ours: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store", "server"},
 	},
+	{
+		// Training from good images, and golden sets. It needs no running node.
+		path: "teach",
+		ours: []string{"inspection", "inspection/recipe", "models", "inference", "inference/imaging", "inference/ort"},
+	},
 	// One running node: all rooms but the camera's.
 	{
 		path: "node",
 		ours: []string{
 			"inspection", "inspection/recipe", "proto", "models", "inference", "inference/ort", "inference/imaging",
-			"inference/plan", "cluster", "custody", "store", "delivery", "server", "review", "access", "catalog",
+			"inference/plan", "cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach",
 		},
 		outside: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",
@@ -154,7 +159,7 @@ var house = []room{
 	},
 	{
 		path: "cmd",
-		ours: []string{"inspection", "proto", "models", "node", "camera", "camera/synthetic", "camera/video", "store/pgserver"},
+		ours: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/synthetic", "camera/video", "store/pgserver"},
 		outside: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",

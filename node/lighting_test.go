@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/camera/synthetic/parts"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // litCover draws a good cover, with red, green and blue multiplied by gain.
@@ -30,9 +31,9 @@ func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 }
 
 func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
-	l, err := node.Teach(t.Context(), node.Default(), func(yield func(node.GoodPicture, error) bool) {
+	l, err := teach.Train(t.Context(), node.Default().Teach(), func(yield func(teach.GoodImage, error) bool) {
 		for i := range 5 {
-			if !yield(node.GoodPicture{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
+			if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
 				return
 			}
 		}

@@ -7,7 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/teach"
 )
 
 // Names within the data directory.
@@ -34,4 +37,17 @@ func openModels(cfg Config) (*models.Repository, error) {
 		return nil, fmt.Errorf("open the model repository (models.dir): %w", err)
 	}
 	return repo, nil
+}
+
+// Teach returns the settings under which package teach runs models as this node would.
+func (c Config) Teach() teach.Config {
+	return teach.Config{Runtime: c.runtime(), Limits: c.imageLimits()}
+}
+
+func (c Config) runtime() ort.Config {
+	return ort.Config{Library: c.Models.OnnxRuntime, RefuseFallback: c.Models.OnMissingProvider == "refuse"}
+}
+
+func (c Config) imageLimits() imaging.Limits {
+	return imaging.Limits{MaxPixels: c.Limits.FramePixels, MaxBytes: int(c.Limits.FrameBytes)}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // golden is what the command is asked for.
@@ -65,7 +66,7 @@ func (g golden) run(ctx context.Context, out io.Writer, cfg node.Config, dir str
 	if err != nil {
 		return err
 	}
-	set, err := node.RecordGolden(ctx, cfg, dir, g.reportAt, pictures, slog.New(slog.DiscardHandler))
+	set, err := teach.RecordGolden(ctx, cfg.Teach(), dir, g.reportAt, pictures, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("record the golden set: %w", err)
 	}
@@ -81,7 +82,7 @@ func (g golden) run(ctx context.Context, out io.Writer, cfg node.Config, dir str
 }
 
 // read returns the pictures that are asked for.
-func (g golden) read() ([]node.GoldenPicture, error) {
+func (g golden) read() ([]teach.GoldenImage, error) {
 	switch {
 	case g.rendered > 0 && len(g.pictures)+len(g.references) > 0:
 		return nil, fmt.Errorf("%w: --rendered stands in place of --picture and --reference: leave one out", errUsage)
@@ -92,10 +93,10 @@ func (g golden) read() ([]node.GoldenPicture, error) {
 	case len(g.references) != 0 && len(g.references) != len(g.pictures):
 		return nil, fmt.Errorf("%w: %d --reference for %d --picture: give one for each, or none", errUsage, len(g.references), len(g.pictures))
 	}
-	var out []node.GoldenPicture
+	var out []teach.GoldenImage
 	for i, file := range g.pictures {
-		p := node.GoldenPicture{Name: pictureName(file)}
-		if slices.ContainsFunc(out, func(o node.GoldenPicture) bool { return o.Name == p.Name }) {
+		p := teach.GoldenImage{Name: pictureName(file)}
+		if slices.ContainsFunc(out, func(o teach.GoldenImage) bool { return o.Name == p.Name }) {
 			return nil, fmt.Errorf("%w: two pictures are called %s: rename one", errUsage, p.Name)
 		}
 		var err error
@@ -135,20 +136,20 @@ func pictureName(file string) string {
 }
 
 // renderedBoards draws boards with defects, each of a product of its own.
-func renderedBoards(n int) ([]node.GoldenPicture, error) {
+func renderedBoards(n int) ([]teach.GoldenImage, error) {
 	cfg := synthetic.DefaultSeries(synthetic.SetDemo)
 	cfg.GoodPercent = 0
 	series, err := synthetic.NewSeries(cfg)
 	if err != nil {
 		return nil, err
 	}
-	var out []node.GoldenPicture
+	var out []teach.GoldenImage
 	for i := range n {
 		board, err := series.Board(i)
 		if err != nil {
 			return nil, err
 		}
-		p := node.GoldenPicture{Name: fmt.Sprintf("board-%d", i+1)}
+		p := teach.GoldenImage{Name: fmt.Sprintf("board-%d", i+1)}
 		if p.Image, err = synthetic.PNG(board.Test); err != nil {
 			return nil, err
 		}

@@ -5,11 +5,11 @@ import (
 	"image/color"
 	"image/draw"
 
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // drawHeat draws a good picture beside itself, with the places red that are unlike the other pictures.
-func drawHeat(p node.StudiedPicture) image.Image {
+func drawHeat(p teach.ScoredImage) image.Image {
 	w, h := p.Seen.Rect.Dx(), p.Seen.Rect.Dy()
 	out := image.NewNRGBA(image.Rect(0, 0, 2*w+8, h))
 	draw.Draw(out, out.Rect, image.White, image.Point{}, draw.Src)

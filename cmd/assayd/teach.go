@@ -18,6 +18,7 @@ import (
 	"github.com/assay-vision/assay/camera/formats"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // goodFolder keeps a taught version's good pictures, as small as the model saw them, for the version after it.
@@ -26,8 +27,8 @@ const goodFolder = "good"
 // fewPictures is below how many good pictures the threshold is a matter of luck.
 const fewPictures = 20
 
-// teach is what the command is asked for.
-type teach struct {
+// teachFlags is what the command is asked for.
+type teachFlags struct {
 	name      string
 	add       bool
 	recursive bool
@@ -38,7 +39,7 @@ type teach struct {
 
 // teachCommand makes models of good pictures. load reads the configuration.
 func teachCommand(load func() (node.Config, error)) *cobra.Command {
-	var t teach
+	var t teachFlags
 	cmd := &cobra.Command{
 		Use:   "teach folder-or-picture...",
 		Short: "Make a model and a recipe for a new product from pictures of good parts",
@@ -73,7 +74,7 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	return cmd
 }
 
-func (t teach) run(ctx context.Context, out io.Writer, cfg node.Config, paths []string) error {
+func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, paths []string) error {
 	newest, before, err := t.versionBefore()
 	if err != nil {
 		return err
@@ -84,11 +85,11 @@ func (t teach) run(ctx context.Context, out io.Writer, cfg node.Config, paths []
 	}
 	fmt.Fprintf(out, "Learning from %d pictures ...\n", good.count)
 	start := time.Now()
-	lesson, err := node.Teach(ctx, cfg, good.all(ctx), slog.New(slog.DiscardHandler))
+	lesson, err := teach.Train(ctx, cfg.Teach(), good.all(ctx), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	if t.add && !slices.ContainsFunc(lesson.Pictures, func(p node.StudiedPicture) bool { return filepath.Dir(p.Name) != before }) {
+	if t.add && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
 		good.explain(out, lesson)
 		return fmt.Errorf("%s knows all that these pictures show, and no version was made: add others", filepath.Dir(before))
 	}
@@ -110,7 +111,7 @@ func (t teach) run(ctx context.Context, out io.Writer, cfg node.Config, paths []
 }
 
 // warnOfLesson says what the model cannot know from these pictures.
-func warnOfLesson(out io.Writer, l *node.Lesson) {
+func warnOfLesson(out io.Writer, l *teach.Model) {
 	learned, passing := 0, 0
 	for _, p := range l.Pictures {
 		if !p.Odd {
@@ -133,10 +134,10 @@ func warnOfLesson(out io.Writer, l *node.Lesson) {
 	}
 }
 
-func (t teach) home() string { return filepath.Join(t.models, t.name) }
+func (t teachFlags) home() string { return filepath.Join(t.models, t.name) }
 
 // versionBefore finds the newest version, 0 where there is none, and the folder of its good pictures where they are to be added to.
-func (t teach) versionBefore() (newest int, good string, err error) {
+func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	switch {
 	case t.name == "":
 		return 0, "", fmt.Errorf("%w: the product has no name: give one, such as --name bottle", errUsage)
@@ -183,7 +184,7 @@ keep: {pass: all}              # good pictures are what the next version learns 
 `
 
 // recipe writes the recipe, or says whether the one that is there will do.
-func (t teach) recipe(out io.Writer, l *node.Lesson) error {
+func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 	file := filepath.Join(t.recipes, t.name+".yaml")
 	size := ""
 	if len(l.Frames) == 1 {
@@ -214,7 +215,7 @@ func (t teach) recipe(out io.Writer, l *node.Lesson) error {
 }
 
 // next says what to type now.
-func (t teach) next(out io.Writer, version int) {
+func (t teachFlags) next(out io.Writer, version int) {
 	self := os.Args[0]
 	assay := filepath.Join(filepath.Dir(self), "assay")
 	if version == 1 {
@@ -226,7 +227,7 @@ func (t teach) next(out io.Writer, version int) {
 }
 
 // again is the command that adds pictures.
-func (t teach) again() string {
+func (t teachFlags) again() string {
 	words := []string{os.Args[0], "teach", "--name", t.name}
 	if t.models != "my-models" {
 		words = append(words, "--models", shellWord(t.models))
@@ -246,7 +247,7 @@ func shellWord(path string) string {
 }
 
 // parseLevels reads --levels.
-func (t teach) parseLevels() (formats.Levels, error) {
+func (t teachFlags) parseLevels() (formats.Levels, error) {
 	if t.levels == "" {
 		return formats.Levels{}, nil
 	}

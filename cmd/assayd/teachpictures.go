@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/camera"
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // mostPictures is how many good pictures a lesson takes. More would fill the memory and take minutes, for the model remembers 10,000 places
@@ -26,7 +26,7 @@ type goodPictures struct {
 }
 
 // open looks what there is. before is empty where there is nothing to add to.
-func (t teach) open(before string, paths []string) (goodPictures, error) {
+func (t teachFlags) open(before string, paths []string) (goodPictures, error) {
 	g := goodPictures{before: before != ""}
 	levels, err := t.parseLevels()
 	if err != nil {
@@ -62,12 +62,12 @@ func (t teach) open(before string, paths []string) (goodPictures, error) {
 }
 
 // all yields each picture, or why it cannot be read. It may be ranged over again.
-func (g goodPictures) all(ctx context.Context) iter.Seq2[node.GoodPicture, error] {
-	return func(yield func(node.GoodPicture, error) bool) {
+func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
+	return func(yield func(teach.GoodImage, error) bool) {
 		for i, cfg := range g.folders {
 			folder, err := camera.NewFolder(cfg)
 			if err != nil {
-				yield(node.GoodPicture{Name: cfg.Dir}, err)
+				yield(teach.GoodImage{Name: cfg.Dir}, err)
 				return
 			}
 			for {
@@ -79,7 +79,7 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[node.GoodPicture, error
 				if errors.As(err, &bad) {
 					err = bad.Err // the picture is named beside it
 				}
-				p := node.GoodPicture{Name: filepath.Join(cfg.Dir, shot.Name), Image: shot.Frame.Image, Before: g.before && i == 0}
+				p := teach.GoodImage{Name: filepath.Join(cfg.Dir, shot.Name), Image: shot.Frame.Image, Before: g.before && i == 0}
 				if !yield(p, err) || ctx.Err() != nil {
 					return
 				}
@@ -90,19 +90,19 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[node.GoodPicture, error
 }
 
 // explain names what nothing was learned from, and pictures of more than one size.
-func (g goodPictures) explain(out io.Writer, l *node.Lesson) {
+func (g goodPictures) explain(out io.Writer, l *teach.Model) {
 	if n := len(l.Frames); n > 1 {
 		fmt.Fprintf(out, "\nThe pictures have %d sizes, such as %s and %s: each is stretched to what the model sees, and frames of every size are judged.\n"+
 			"Pictures of one camera, uncut, teach better.\n", n, l.Frames[0], l.Frames[1])
 	}
-	if len(g.leftOut)+len(l.Unseen) == 0 {
+	if len(g.leftOut)+len(l.Skipped) == 0 {
 		return
 	}
 	fmt.Fprintln(out, "\nNothing was learned from these:")
 	for _, o := range g.leftOut {
 		fmt.Fprintf(out, "  %s: %s\n", o.Name, o.Why)
 	}
-	for _, u := range l.Unseen {
+	for _, u := range l.Skipped {
 		fmt.Fprintf(out, "  %s: %v\n", u.Name, u.Why)
 	}
 }

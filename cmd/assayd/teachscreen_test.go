@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/camera/synthetic/parts"
-	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // shots writes n noisy images of one cover, some shifted by a pixel. Its first rows are repeated to fill the image:
@@ -67,7 +67,7 @@ func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
 
 func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 	var out strings.Builder
-	warnOfLesson(&out, &node.Lesson{Pictures: []node.StudiedPicture{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}})
+	warnOfLesson(&out, &teach.Model{Pictures: []teach.ScoredImage{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}})
 	if !strings.Contains(out.String(), "1 of the pictures that were left out score below 0.5") {
 		t.Errorf("got %q, want a warning", out.String())
 	}

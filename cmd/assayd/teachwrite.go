@@ -18,10 +18,11 @@ import (
 
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/node"
+	"github.com/assay-vision/assay/teach"
 )
 
 // write makes the version's folder. It gets its name when it is whole: a node takes every version that it finds.
-func (t teach) write(ctx context.Context, cfg node.Config, version int, l *node.Lesson) error {
+func (t teachFlags) write(ctx context.Context, cfg node.Config, version int, l *teach.Model) error {
 	if err := os.MkdirAll(t.home(), 0o755); err != nil { //nolint:gosec // a model is for everybody
 		return fmt.Errorf("write the model: %w", err)
 	}
@@ -41,12 +42,12 @@ func (t teach) write(ctx context.Context, cfg node.Config, version int, l *node.
 }
 
 // writeLesson writes a version, with the good pictures as the model saw them and a golden set of two of them.
-func writeLesson(ctx context.Context, cfg node.Config, dir string, l *node.Lesson) error {
+func writeLesson(ctx context.Context, cfg node.Config, dir string, l *teach.Model) error {
 	if err := os.MkdirAll(filepath.Join(dir, goodFolder), 0o755); err != nil { //nolint:gosec // a model is for everybody
 		return fmt.Errorf("write the model: %w", err)
 	}
 	err := errors.Join(writeFile(filepath.Join(dir, models.GraphFile), l.Graph), writeFile(filepath.Join(dir, models.ManifestFile), l.Manifest))
-	var golden []node.GoldenPicture
+	var golden []teach.GoldenImage
 	for i, p := range l.Pictures {
 		if p.Odd || err != nil {
 			continue
@@ -54,13 +55,13 @@ func writeLesson(ctx context.Context, cfg node.Config, dir string, l *node.Lesso
 		var data []byte
 		data, err = writePNG(filepath.Join(dir, goodFolder, fmt.Sprintf("%04d.png", i+1)), p.Seen)
 		if len(golden) < 2 {
-			golden = append(golden, node.GoldenPicture{Name: fmt.Sprintf("good-%d", len(golden)+1), Image: data})
+			golden = append(golden, teach.GoldenImage{Name: fmt.Sprintf("good-%d", len(golden)+1), Image: data})
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("write the model: %w", err)
 	}
-	set, err := node.RecordGolden(ctx, cfg, dir, 0.1, golden, slog.New(slog.DiscardHandler))
+	set, err := teach.RecordGolden(ctx, cfg.Teach(), dir, 0.1, golden, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("record the golden set: %w", err)
 	}
@@ -81,16 +82,16 @@ func writePNG(name string, im image.Image) ([]byte, error) {
 }
 
 // standOuts names the good pictures that would be called, and draws where they are unlike the others.
-func (t teach) standOuts(out io.Writer, version int, l *node.Lesson) error {
+func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error {
 	dir := filepath.Join(t.home(), "look-at")
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
-	called := slices.DeleteFunc(slices.Clone(l.Pictures), func(p node.StudiedPicture) bool { return p.Score < 0.5 && !p.Odd && !p.Suspect })
+	called := slices.DeleteFunc(slices.Clone(l.Pictures), func(p teach.ScoredImage) bool { return p.Score < 0.5 && !p.Odd && !p.Suspect })
 	if len(called) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(called, func(a, b node.StudiedPicture) int { return cmp.Compare(b.Score, a.Score) })
+	slices.SortStableFunc(called, func(a, b teach.ScoredImage) int { return cmp.Compare(b.Score, a.Score) })
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // pictures beside a model
 		return fmt.Errorf("draw what stands out: %w", err)
 	}

@@ -1,4 +1,4 @@
-package node
+package teach
 
 import (
 	"context"
@@ -17,24 +17,24 @@ import (
 	"github.com/assay-vision/assay/models/taught"
 )
 
-// study runs the graphs that a lesson takes.
-type study struct {
-	rt     *ort.Runtime
-	size   taught.Size
-	album  album
-	places [][]float32 // of each picture those that may be remembered, see taught.Memory
+// trainer runs the graphs that training needs.
+type trainer struct {
+	rt      *ort.Runtime
+	size    taught.Size
+	set     trainingSet
+	patches [][]float32 // of each picture those that may be remembered, see taught.Memory
 
 	embeddings []taught.Embedding
 }
 
-// describe picks as many places of each picture, at random, and embeds it.
-func (s study) describe(ctx context.Context) (picked [][]float32, embeddings []taught.Embedding, err error) {
+// extractFeatures picks as many places of each picture, at random, and embeds it.
+func (s trainer) extractFeatures(ctx context.Context) (picked [][]float32, embeddings []taught.Embedding, err error) {
 	graph, err := taught.Describe(s.size)
 	if err != nil {
 		return nil, nil, err
 	}
 	places := s.size.Places()
-	each := min(places, max(remembered/len(s.album.names), 1))
+	each := min(places, max(memoryPatches/len(s.set.names), 1))
 	err = s.run(ctx, graph, taught.PlacesOutput, func(i int, out []float32) {
 		var of []float32
 		for _, place := range rand.New(rand.NewPCG(1, uint64(i))).Perm(places)[:each] { //nolint:gosec // a sample, no secret
@@ -48,9 +48,9 @@ func (s study) describe(ctx context.Context) (picked [][]float32, embeddings []t
 }
 
 // memory is that of all pictures but the odd ones.
-func (s study) memory(odd []bool) taught.Memory {
-	m := taught.Memory{Each: len(s.places[0]) / taught.Channels}
-	for i, of := range s.places {
+func (s trainer) memory(odd []bool) taught.Memory {
+	m := taught.Memory{Each: len(s.patches[0]) / taught.Channels}
+	for i, of := range s.patches {
 		if !odd[i] {
 			m.Pictures++
 			m.Places = append(m.Places, of...)
@@ -61,7 +61,7 @@ func (s study) memory(odd []bool) taught.Memory {
 
 // compare holds each picture against the others that are not odd, and returns the distance of each of its places
 // and its taught.RobustDistance.
-func (s study) compare(ctx context.Context, odd []bool) (heats [][]float64, robust []float64, err error) {
+func (s trainer) compare(ctx context.Context, odd []bool) (heats [][]float64, robust []float64, err error) {
 	m := s.memory(odd)
 	graph, err := taught.Compare(s.size, m)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s study) compare(ctx context.Context, odd []bool) (heats [][]float64, robu
 }
 
 // run runs a graph over all pictures.
-func (s study) run(ctx context.Context, graph []byte, output string, see func(i int, out []float32)) error {
+func (s trainer) run(ctx context.Context, graph []byte, output string, see func(i int, out []float32)) error {
 	dir, err := os.MkdirTemp("", "assay-teach-")
 	if err != nil {
 		return fmt.Errorf("teach: %w", err)
@@ -89,7 +89,7 @@ func (s study) run(ctx context.Context, graph []byte, output string, see func(i 
 	defer func() { _ = os.RemoveAll(dir) }()
 	to := filepath.Join(dir, "taught", "1")
 	err = errors.Join(os.MkdirAll(to, 0o750), os.WriteFile(filepath.Join(to, models.GraphFile), graph, 0o600),
-		os.WriteFile(filepath.Join(to, models.ManifestFile), taught.Manifest(s.size, len(s.album.names), output), 0o600))
+		os.WriteFile(filepath.Join(to, models.ManifestFile), taught.Manifest(s.size, len(s.set.names), output), 0o600))
 	if err != nil {
 		return fmt.Errorf("teach: %w", err)
 	}
@@ -101,7 +101,7 @@ func (s study) run(ctx context.Context, graph []byte, output string, see func(i 
 	if err != nil {
 		return err
 	}
-	return inference.Outputs(ctx, s.rt, m, s.album.names, s.album.images, func(i int, outs []decoded.Output) error {
+	return inference.Outputs(ctx, s.rt, m, s.set.names, s.set.images, func(i int, outs []decoded.Output) error {
 		at := slices.IndexFunc(outs, func(o decoded.Output) bool { return o.Name == output })
 		if at < 0 {
 			return fmt.Errorf("%w: the graph has no output %s", inspection.ErrModelOutput, output)

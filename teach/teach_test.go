@@ -1,4 +1,4 @@
-package node
+package teach
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ import (
 	"github.com/assay-vision/assay/models/taught"
 )
 
-func cover(t *testing.T, number int, d parts.Defect) GoodPicture {
+func cover(t *testing.T, number int, d parts.Defect) GoodImage {
 	t.Helper()
 	picture, err := parts.Draw(number, d)
 	if err != nil {
@@ -34,26 +34,26 @@ func cover(t *testing.T, number int, d parts.Defect) GoodPicture {
 	return asPNG(t, fmt.Sprintf("%d, %s", number, d), picture)
 }
 
-func asPNG(t *testing.T, name string, picture image.Image) GoodPicture {
+func asPNG(t *testing.T, name string, picture image.Image) GoodImage {
 	t.Helper()
 	var data bytes.Buffer
 	if err := png.Encode(&data, picture); err != nil {
 		t.Fatal(err)
 	}
-	return GoodPicture{Name: name, Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data.Bytes())}}
+	return GoodImage{Name: name, Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data.Bytes())}}
 }
 
-func covers(t *testing.T, n int) []GoodPicture {
+func covers(t *testing.T, n int) []GoodImage {
 	t.Helper()
-	var good []GoodPicture
+	var good []GoodImage
 	for i := range n {
 		good = append(good, cover(t, i, parts.Good))
 	}
 	return good
 }
 
-func readable(pictures []GoodPicture) iter.Seq2[GoodPicture, error] {
-	return func(yield func(GoodPicture, error) bool) {
+func readable(pictures []GoodImage) iter.Seq2[GoodImage, error] {
+	return func(yield func(GoodImage, error) bool) {
 		for _, p := range pictures {
 			if !yield(p, nil) {
 				return
@@ -62,20 +62,20 @@ func readable(pictures []GoodPicture) iter.Seq2[GoodPicture, error] {
 	}
 }
 
-func lesson(t *testing.T, pictures []GoodPicture) *Lesson {
+func train(t *testing.T, pictures []GoodImage) *Model {
 	t.Helper()
-	l, err := Teach(t.Context(), Default(), readable(pictures), slog.New(slog.DiscardHandler))
+	m, err := Train(t.Context(), Config{}, readable(pictures), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return m
 }
 
 // The threshold is found by one graph and used by another: both must mean the same by a distance.
 func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
 	good := covers(t, 5)
-	l := lesson(t, good)
-	if !bytes.Equal(l.Graph, lesson(t, good).Graph) {
+	m := train(t, good)
+	if !bytes.Equal(m.Graph, train(t, good).Graph) {
 		t.Error("the same pictures gave another graph")
 	}
 	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -83,15 +83,15 @@ func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = rt.Close() }()
-	s := study{rt: rt, size: l.Size}
-	if s.album, err = l.look(t.Context(), readable(good)); err != nil {
+	s := trainer{rt: rt, size: m.Size}
+	if s.set, err = m.loadImages(t.Context(), readable(good)); err != nil {
 		t.Fatal(err)
 	}
-	if s.places, s.embeddings, err = s.describe(t.Context()); err != nil {
+	if s.patches, s.embeddings, err = s.extractFeatures(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	memory := s.memory(make([]bool, len(good)))
-	if s.album, err = l.look(t.Context(), readable([]GoodPicture{cover(t, 100, parts.Good), cover(t, 101, parts.MissingBolt)})); err != nil {
+	if s.set, err = m.loadImages(t.Context(), readable([]GoodImage{cover(t, 100, parts.Good), cover(t, 101, parts.MissingBolt)})); err != nil {
 		t.Fatal(err)
 	}
 	compare, err := taught.Compare(s.size, memory)
@@ -105,7 +105,7 @@ func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = s.run(t.Context(), l.Graph, taught.MapOutput, func(_ int, out []float32) {
+	err = s.run(t.Context(), m.Graph, taught.MapOutput, func(_ int, out []float32) {
 		var scores []float64
 		for _, v := range out {
 			scores = append(scores, float64(v))
@@ -117,7 +117,7 @@ func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
 	}
 	for i := range want {
 		for k, d := range want[i] {
-			if score := taught.ScoreOf(d, l.Threshold); math.Abs(score-got[i][k]) > 1e-3 {
+			if score := taught.ScoreOf(d, m.Threshold); math.Abs(score-got[i][k]) > 1e-3 {
 				t.Fatalf("picture %d, place %d: the graph says %v, the lesson %v", i, k, got[i][k], score)
 			}
 		}
@@ -130,45 +130,45 @@ func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
 // One bad part among the good ones must not make all that are bad alike pass.
 func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
 	pictures := append(covers(t, 14), cover(t, 50, parts.MissingPlate))
-	l := lesson(t, pictures)
-	for i, p := range l.Pictures {
+	m := train(t, pictures)
+	for i, p := range m.Pictures {
 		if p.Odd != (i == 14) {
 			t.Errorf("%s: score %.2f, odd %v", p.Name, p.Score, p.Odd)
 		}
 	}
-	if !strings.Contains(string(l.Manifest), "from 14 good pictures") {
-		t.Errorf("the manifest does not say that 14 pictures were learned from:\n%s", l.Manifest)
+	if !strings.Contains(string(m.Manifest), "from 14 good pictures") {
+		t.Errorf("the manifest does not say that 14 pictures were learned from:\n%s", m.Manifest)
 	}
 	for i := range pictures[:14] {
-		seen := l.Pictures[i].Seen
+		seen := m.Pictures[i].Seen
 		pictures[i] = asPNG(t, pictures[i].Name, seen)
 		pictures[i].Before = true
 	}
-	if l = lesson(t, pictures); l.Pictures[14].Odd {
+	if m = train(t, pictures); m.Pictures[14].Odd {
 		t.Error("a picture that a person added to a version is not remembered")
 	}
 }
 
 func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
-	broken := GoodPicture{Name: "torn", Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("\x89PNG"))}}
+	broken := GoodImage{Name: "torn", Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("\x89PNG"))}}
 	black := image.NewGray(image.Rect(0, 0, 640, 480))
 	draw.Draw(black, black.Rect, image.NewUniform(color.Gray{Y: 3}), image.Point{}, draw.Src)
 	good := covers(t, 3)
 	again := good[1]
 	again.Name = "again"
-	l := lesson(t, slices.Concat(good, []GoodPicture{broken, asPNG(t, "black", black), again}))
-	if len(l.Pictures) != 3 || len(l.Unseen) != 3 {
-		t.Fatalf("%d pictures were seen, %d not: want 3 and 3", len(l.Pictures), len(l.Unseen))
+	m := train(t, slices.Concat(good, []GoodImage{broken, asPNG(t, "black", black), again}))
+	if len(m.Pictures) != 3 || len(m.Skipped) != 3 {
+		t.Fatalf("%d pictures were seen, %d not: want 3 and 3", len(m.Pictures), len(m.Skipped))
 	}
 	for i, want := range []string{"torn: bad image", "black: invalid: it shows nothing", "again: the same picture as " + good[1].Name} {
-		if got := fmt.Sprintf("%s: %v", l.Unseen[i].Name, l.Unseen[i].Why); !strings.HasPrefix(got, want) {
+		if got := fmt.Sprintf("%s: %v", m.Skipped[i].Name, m.Skipped[i].Why); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	for name, pictures := range map[string][]GoodPicture{
+	for name, pictures := range map[string][]GoodImage{
 		"none": nil, "too few": good[:2], "all torn": {broken, broken, broken}, "all alike": {good[0], good[0], good[0]},
 	} {
-		_, err := Teach(t.Context(), Default(), readable(pictures), slog.New(slog.DiscardHandler))
+		_, err := Train(t.Context(), Config{}, readable(pictures), slog.New(slog.DiscardHandler))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
 			t.Errorf("%s: %v, want to be told how many are needed", name, err)
 		}
@@ -176,7 +176,7 @@ func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
 }
 
 func TestCheckRecipe(t *testing.T) {
-	l := Lesson{Frames: []inspection.Size{{Width: 640, Height: 480}}}
+	m := Model{Frames: []inspection.Size{{Width: 640, Height: 480}}}
 	for text, want := range map[string]string{
 		"model: a":                            "",
 		"model: a\nimage: {size: [640, 480]}": "",
@@ -190,7 +190,7 @@ func TestCheckRecipe(t *testing.T) {
 		if err := os.WriteFile(file, []byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.CheckRecipe(file, "a"); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if err := m.CheckRecipe(file, "a"); want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package teach
 
 import (
 	"context"
@@ -14,14 +14,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inference"
-	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
 
-// GoldenPicture is a picture of a golden set: PNG or JPEG.
-type GoldenPicture struct {
+// GoldenImage is a picture of a golden set: PNG or JPEG.
+type GoldenImage struct {
 	Name      string // of its file, without ending: a-z, 0-9, _ and -
 	Image     []byte
 	Reference []byte // its template; nil where the model compares with none
@@ -35,11 +34,12 @@ type GoldenSet struct {
 	stale    []string          // files of the set before
 }
 
-// RecordGolden asks the model version that lies in the folder dir (.../NAME/VERSION) about pictures, here and now, and makes its
-// golden set of the answers: candidates from reportAt on, or from what a golden set needs at least. The version need be in no
-// repository, and its own golden set is not looked at but for the tolerance, which is kept. Nothing is written. cfg says which
-// library runs the model and what happens without its execution provider. Errors wrap inspection.ErrInvalid or ErrUnavailable.
-func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64, pictures []GoldenPicture, log *slog.Logger) (*GoldenSet, error) {
+// RecordGolden asks the model version that lies in the folder dir (.../NAME/VERSION) about pictures, here and now, and
+// makes its golden set of the answers: candidates from reportAt on, or from what a golden set needs at least. The
+// version need be in no repository, and its own golden set is not looked at but for the tolerance, which is kept.
+// Nothing is written. cfg says which library runs the model and what happens without its execution provider. Errors
+// wrap inspection.ErrInvalid or ErrUnavailable.
+func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64, pictures []GoldenImage, log *slog.Logger) (*GoldenSet, error) {
 	v, err := openFolder(dir)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64,
 		set.Tolerance = models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.9, Heatmap: 0.02}
 	}
 	set.ReportAt, set.Pictures = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score), nil
-	answers, err := v.ask(ctx, cfg, set.ReportAt, pictures, log)
+	answers, err := v.infer(ctx, cfg, set.ReportAt, pictures, log)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +101,8 @@ func (s *GoldenSet) Write(dir string) error {
 	return nil
 }
 
-// folder is a version's folder and a copy of it without its golden set.
-type folder struct {
+// versionFolder is a version's folder and a copy of it without its golden set.
+type versionFolder struct {
 	name, version string
 	manifest      models.Manifest
 	text          []byte // of the manifest without its golden section
@@ -110,12 +110,12 @@ type folder struct {
 }
 
 // openFolder copies a version without its golden set: the graphs by links, the manifest without the section.
-func openFolder(dir string) (folder, error) {
+func openFolder(dir string) (versionFolder, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return folder{}, err
+		return versionFolder{}, err
 	}
-	v := folder{version: filepath.Base(dir), name: filepath.Base(filepath.Dir(dir))}
+	v := versionFolder{version: filepath.Base(dir), name: filepath.Base(filepath.Dir(dir))}
 	text, err := os.ReadFile(filepath.Join(dir, models.ManifestFile))
 	if err != nil {
 		return v, fmt.Errorf("%w: %s is no folder of a model version: %w", inspection.ErrInvalid, dir, err)
@@ -143,19 +143,19 @@ func openFolder(dir string) (folder, error) {
 	return v, nil
 }
 
-// ask runs the pictures through an engine of its own.
-func (v folder) ask(ctx context.Context, cfg Config, reportAt float64, pictures []GoldenPicture, log *slog.Logger) (answers []inference.GoldenPicture, err error) {
+// infer runs the pictures through an engine of its own.
+func (v versionFolder) infer(ctx context.Context, cfg Config, reportAt float64, pictures []GoldenImage, log *slog.Logger) (answers []inference.GoldenPicture, err error) {
 	repo, err := models.Open(models.Dir(v.copy))
 	if err != nil {
 		return nil, err
 	}
-	rt, err := ort.New(ort.Config{Library: cfg.Models.OnnxRuntime, RefuseFallback: cfg.Models.OnMissingProvider == "refuse"}, log, prometheus.NewRegistry())
+	rt, err := ort.New(cfg.Runtime, log, prometheus.NewRegistry())
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, rt.Close()) }()
 	e, err := inference.New(inference.Config{
-		Threads: 1, Image: imaging.Limits{MaxPixels: cfg.Limits.FramePixels, MaxBytes: int(cfg.Limits.FrameBytes)},
+		Threads: 1, Image: cfg.Limits,
 	}, rt, repo, "golden", log, prometheus.NewRegistry())
 	if err != nil {
 		return nil, err

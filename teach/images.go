@@ -1,4 +1,4 @@
-package node
+package teach
 
 import (
 	"cmp"
@@ -17,11 +17,13 @@ import (
 	"github.com/assay-vision/assay/models/taught"
 )
 
-// leastContrast is the standard deviation of grey values below which a picture shows nothing: a lamp that is off leaves the sensor's noise.
-const leastContrast = 2
+// minContrast is the standard deviation of grey values below which a picture shows nothing: a lamp that is off leaves
+// the sensor's noise.
+const minContrast = 2
 
-// survey finds the input for the pictures' middle proportions, and the sizes that they have. Those of the version before keep its input.
-func survey(ctx context.Context, pictures iter.Seq2[GoodPicture, error]) (taught.Size, []inspection.Size, error) {
+// chooseInputSize finds the input for the pictures' middle proportions, and the sizes that they have. Those of the
+// version before keep its input.
+func chooseInputSize(ctx context.Context, pictures iter.Seq2[GoodImage, error]) (taught.Size, []inspection.Size, error) {
 	var ratios []float64
 	var before taught.Size
 	count := map[inspection.Size]int{}
@@ -30,7 +32,7 @@ func survey(ctx context.Context, pictures iter.Seq2[GoodPicture, error]) (taught
 			return before, nil, ctx.Err()
 		}
 		if err != nil {
-			continue // look says it
+			continue // loadImages reports it
 		}
 		h, err := imaging.ReadHeader(p.Image, imaging.Limits{})
 		switch {
@@ -52,17 +54,17 @@ func survey(ctx context.Context, pictures iter.Seq2[GoodPicture, error]) (taught
 	return taught.SizeFor(ratios[len(ratios)/2]), frames, nil
 }
 
-// album holds good pictures at the size of the input: all that a lesson needs of them.
-type album struct {
+// trainingSet holds good pictures at the size of the input: all that training needs of them.
+type trainingSet struct {
 	names   []string
 	images  []inspection.Image // raw, RGB
 	colours [][3]float64       // means of red, green and blue
 	before  []bool             // which are of the version before
 }
 
-// look brings each picture to the size of the input, and notes those that show nothing new.
-func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error]) (album, error) {
-	var a album
+// loadImages brings each picture to the size of the input, and notes those that show nothing new.
+func (m *Model) loadImages(ctx context.Context, pictures iter.Seq2[GoodImage, error]) (trainingSet, error) {
+	var a trainingSet
 	w, err := imaging.NewWorker(imaging.Limits{})
 	if err != nil {
 		return a, err
@@ -78,7 +80,7 @@ func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error
 		var pixels []byte
 		var colour [3]float64
 		if err == nil {
-			pixels, colour, err = shrink(w, whole, p.Image, l.Size)
+			pixels, colour, err = shrink(w, whole, p.Image, m.Size)
 		}
 		if errors.Is(err, inspection.ErrUnavailable) {
 			return a, err
@@ -88,7 +90,7 @@ func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error
 			err = fmt.Errorf("the same picture as %s", twin)
 		}
 		if err != nil {
-			l.Unseen = append(l.Unseen, UnseenPicture{p.Name, err})
+			m.Skipped = append(m.Skipped, SkippedImage{p.Name, err})
 			continue
 		}
 		first[sum] = p.Name
@@ -96,7 +98,7 @@ func (l *Lesson) look(ctx context.Context, pictures iter.Seq2[GoodPicture, error
 		a.colours = append(a.colours, colour)
 		a.names = append(a.names, p.Name)
 		a.images = append(a.images, inspection.Image{
-			Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: l.Size.Width, Height: l.Size.Height, Stride: 3 * l.Size.Width,
+			Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: m.Size.Width, Height: m.Size.Height, Stride: 3 * m.Size.Width,
 			Data: inspection.NewBuffer(nil, pixels),
 		})
 	}
@@ -116,7 +118,7 @@ func shrink(w *imaging.Worker, whole *imaging.Picture, im inspection.Image, s ta
 	if err != nil {
 		return nil, colour, err
 	}
-	if facts.Contrast < leastContrast {
+	if facts.Contrast < minContrast {
 		return nil, colour, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?", inspection.ErrInvalid, facts.Mean)
 	}
 	pixels, colour = make([]byte, spec.SampleBytes()), w.MeanColour(whole)
@@ -125,7 +127,7 @@ func shrink(w *imaging.Worker, whole *imaging.Picture, im inspection.Image, s ta
 }
 
 // picture makes number i one that can be written to a file.
-func (a album) picture(i int) *image.NRGBA {
+func (a trainingSet) picture(i int) *image.NRGBA {
 	im := a.images[i]
 	out, rgb := image.NewNRGBA(image.Rect(0, 0, im.Width, im.Height)), im.Data.Bytes()
 	for k := range im.Width * im.Height {
@@ -135,10 +137,10 @@ func (a album) picture(i int) *image.NRGBA {
 	return out
 }
 
-// whyFewer lists what was given and could not be used.
-func (l *Lesson) whyFewer() string {
+// skipReasons lists what was given and could not be used.
+func (m *Model) skipReasons() string {
 	var text strings.Builder
-	for _, u := range l.Unseen {
+	for _, u := range m.Skipped {
 		fmt.Fprintf(&text, "\n  %s: %v", u.Name, u.Why)
 	}
 	return text.String()
