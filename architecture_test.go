@@ -77,6 +77,12 @@ var house = []room{
 		outside: []string{"github.com/hashicorp/memberlist", "google.golang.org/grpc", "google.golang.org/protobuf"},
 	},
 	{
+		// Which node judges a frame. It only reads the member list.
+		path:    "cluster/routing",
+		ours:    []string{"inspection", "proto", "cluster"},
+		outside: []string{"google.golang.org/grpc"},
+	},
+	{
 		path:    "custody",
 		ours:    []string{"inspection"},
 		outside: []string{"github.com/zeebo/xxh3"},
@@ -150,6 +156,7 @@ var house = []room{
 		ours: []string{
 			"inspection", "inspection/recipe", "proto", "models", "inference", "inference/ort", "inference/imaging",
 			"inference/plan", "cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach",
+			"cluster/routing",
 		},
 		outside: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",

@@ -71,7 +71,8 @@ func Compare(all map[string][]Judged) (ready map[string][]string, differences []
 	return ready, differences
 }
 
-// differ says which recipes are not the same, or not judged by the same model, on all nodes. Frames of these are not shared by all.
+// differ says which recipes are not the same, or not judged by the same model, on all nodes. Frames of these are not
+// shared by all.
 func differ(all map[string][]Judged) (differences []string) {
 	recipes, models, waits := map[string]map[string][]string{}, map[string]map[string][]string{}, map[string][]string{}
 	add := func(to map[string]map[string][]string, recipe, what, node string) {
@@ -123,7 +124,8 @@ func groups(by map[string][]string) string {
 	return strings.Join(parts, "; ")
 }
 
-// Lacking names the other nodes that judge by a model and do not have this version of it. Who does not answer is not named.
+// Lacking names the other nodes that judge by a model and do not have this version of it. Who does not answer is not
+// named.
 func (p *Peers) Lacking(ctx context.Context, ref inspection.ModelRef) (nodes []string) {
 	judged := p.Judged(ctx)
 	ctx, end := context.WithTimeout(ctx, recipesTimeout)

@@ -45,7 +45,8 @@ func (c Config) validate() error {
 	return nil
 }
 
-// ParseKeys reads a key file: a key a line, each of 16, 24 or 32 bytes in base64, as `openssl rand -base64 32` prints it.
+// ParseKeys reads a key file: a key a line, each of 16, 24 or 32 bytes in base64, as `openssl rand -base64 32` prints
+// it.
 func ParseKeys(file []byte) ([][]byte, error) {
 	var keys [][]byte
 	n := 0

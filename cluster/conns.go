@@ -21,7 +21,7 @@ func (c *conns) to(o Member) (*grpc.ClientConn, error) {
 	if conn := c.open[o.endpoint()]; conn != nil {
 		return conn, nil
 	}
-	conn, err := c.transport.connect(o)
+	conn, err := c.transport.Connect(o)
 	if err != nil {
 		return nil, err
 	}

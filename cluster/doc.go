@@ -1,11 +1,10 @@
-// Package cluster knows which other nodes are alive, how busy they are and what they have ready, and sends a frame to the
-// node that will judge it first. It does not know how a frame is judged, and records nothing.
+// Package cluster knows which other nodes are alive, how busy they are and which recipes they can judge.
 //
-// Membership follows the other nodes by gossip:
+//   - Membership follows them by gossip, and verifies each by a TLS handshake. A Member carries its Load and its Ready
+//     set. Take Changed before Members, or a change may be missed.
+//   - Transport opens an authenticated connection to a member.
+//   - Peers fetches what the shared database does not hold: images, and the recipes and models of other nodes.
+//   - Compare lists where nodes differ in recipes or models.
 //
-//	Members() []Member         // that are alive, by name; the slice is shared and never changed: no lock, no allocation
-//	Changed() <-chan struct{}  // closed at the next change of who is there or what it has ready; take it before Members
-//	SetReady(Ready)            // what this node can judge
-//	SetLoad(func() Load)       // asked once a second, and must not wait
-//	Close(ctx) error           // says farewell
+// Package cluster/routing decides which member gets a frame. Neither package judges or records.
 package cluster

@@ -14,24 +14,24 @@ func TestAFullExchangeCarriesTheLoad(t *testing.T) {
 	if state := here.LocalState(true); len(state) != 0 {
 		t.Errorf("before anything was told: got %d bytes, want none", len(state))
 	}
-	here.say(id, loadMessage{ID: id, Seq: 1, Load: Load{Threads: 3, Wait: time.Millisecond}}.encode())
-	there.roster.enter(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
+	here.broadcastOwn(id, loadMessage{ID: id, Seq: 1, Load: Load{Threads: 3, Wait: time.Millisecond}}.encode())
+	there.roster.upsert(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
 	there.MergeRemoteState(here.LocalState(false), false)
 	if m := (*there.roster.list.Load())[0]; m.Load.Threads != 3 || m.Heard.IsZero() {
 		t.Errorf("got %+v, want its load", m)
 	}
 }
 
-// A node was alone, and told its load to nobody. Then another one comes, whose load is heard each second after it has told its own and before the
-// next packet.
+// A node was alone, and told its load to nobody. Then another one comes, whose load is heard each second after it has
+// told its own and before the next packet.
 func TestNoLoadTakesAnothersPlace(t *testing.T) {
 	id, other := strings.Repeat("A", idBytes), strings.Repeat("B", idBytes)
 	g := newGossip(newRoster(Member{Name: "a", ID: id}))
-	g.say(id, loadMessage{ID: id, Seq: 1}.encode())
-	g.say(id, loadMessage{ID: id, Seq: 2}.encode())
-	g.roster.enter(Member{Name: "b", ID: other, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
+	g.broadcastOwn(id, loadMessage{ID: id, Seq: 1}.encode())
+	g.broadcastOwn(id, loadMessage{ID: id, Seq: 2}.encode())
+	g.roster.upsert(Member{Name: "b", ID: other, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
 	for seq := uint32(3); seq < 6; seq++ {
-		g.say(id, loadMessage{ID: id, Seq: seq}.encode())
+		g.broadcastOwn(id, loadMessage{ID: id, Seq: seq}.encode())
 		g.NotifyMsg(loadMessage{ID: other, Seq: seq}.encode())
 		told := map[string]uint32{}
 		for range 4 { // packets of a second

@@ -20,25 +20,25 @@ const (
 	dialTime = 2 * time.Second
 	// farewellTime bounds how long a node that leaves waits until somebody has heard it.
 	farewellTime = 2 * time.Second
-	// rejoinPaces is how many paces lie between two attempts to join an address. They never end: after a partition nobody
-	// else brings the two halves together.
+	// rejoinPaces is how many paces lie between two attempts to join an address. They never end: after a partition
+	// nobody else brings the two halves together.
 	rejoinPaces = 10
 	// namesakePaces is how many paces a node that has this one's name, and may be dead, has time to answer.
 	namesakePaces = 8
 )
 
-// Join tells the others where this node serves, and looks for them at the addresses of Config.Join from now on. It returns
-// when somebody was found or every address was tried once. Where another node has this one's name, it fails and says what to
-// set. It is called once.
+// Join tells the others where this node serves, and looks for them at the addresses of Config.Join from now on. It
+// returns when somebody was found or every address was tried once. Where another node has this one's name, it fails and
+// says what to set. It is called once.
 func (m *Membership) Join(ctx context.Context, grpc, http string) error {
-	err := m.describe(func(self *Member) { self.GRPC, self.HTTP = m.reachable(grpc), m.reachable(http) })
+	err := m.describe(func(self *Member) { self.GRPC, self.HTTP = m.advertisedAddress(grpc), m.advertisedAddress(http) })
 	if err != nil {
 		return err
 	}
-	m.say(func(*Member) {})
+	m.updateSelf(func(*Member) {})
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
 	m.stop = stop
-	m.working.Go(func() { m.tellLoad(work) })
+	m.working.Go(func() { m.gossipLoad(work) })
 	m.working.Go(func() { m.logChanges(work) })
 	if m.cfg.Transport != nil {
 		m.working.Go(func() { m.verifyMembers(work) })
@@ -46,7 +46,7 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 	addresses := slices.Compact(slices.Sorted(slices.Values(m.cfg.Join)))
 	tried := make(chan struct{}, len(addresses))
 	for _, address := range addresses {
-		m.working.Go(func() { m.follow(work, address, sync.OnceFunc(func() { tried <- struct{}{} })) })
+		m.working.Go(func() { m.keepJoining(work, address, sync.OnceFunc(func() { tried <- struct{}{} })) })
 	}
 	for range addresses {
 		select {
@@ -58,11 +58,11 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 			break
 		}
 	}
-	return m.onlyOne(ctx)
+	return m.checkUniqueName(ctx)
 }
 
-// reachable returns the address under which others reach a port on which this node listens.
-func (m *Membership) reachable(listen string) string {
+// advertisedAddress returns the address under which others reach a port on which this node listens.
+func (m *Membership) advertisedAddress(listen string) string {
 	at, err := netip.ParseAddrPort(listen)
 	if err != nil || m.cfg.Advertise == "" && !at.Addr().IsUnspecified() {
 		return listen
@@ -70,17 +70,18 @@ func (m *Membership) reachable(listen string) string {
 	return net.JoinHostPort(m.host, fmt.Sprint(at.Port()))
 }
 
-// onlyOne fails where another node of this name lives. One that was killed a moment ago is still a member, so it is asked.
-func (m *Membership) onlyOne(ctx context.Context) error {
+// checkUniqueName fails where another node of this name lives. One that was killed a moment ago is still a member, so
+// it is asked.
+func (m *Membership) checkUniqueName(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, namesakePaces*m.cfg.Pace)
 	defer cancel()
 	for ctx.Err() == nil {
-		others := m.roster.rivals(m.at.Addr())
+		others := m.roster.nameConflicts(m.at.Addr())
 		if len(others) == 0 {
 			return nil
 		}
 		for _, o := range others {
-			if m.answers(o) {
+			if m.ping(o) {
 				return fmt.Errorf("%w: another node of this cluster is called %q, and runs at %s: give each node its own node.name, and a node.data_dir that is no copy", inspection.ErrInvalid, o.Name, o.GRPC)
 			}
 		}
@@ -92,18 +93,18 @@ func (m *Membership) onlyOne(ctx context.Context) error {
 	return nil
 }
 
-// answers asks a member by its name whether it lives.
-func (m *Membership) answers(o known) bool {
+// ping asks a member by its name whether it lives.
+func (m *Membership) ping(o rosterEntry) bool {
 	_, err := m.list.Ping(gossipName(o.Name, o.ID), net.UDPAddrFromAddrPort(o.at))
 	return err == nil
 }
 
-// follow joins one address again and again. tried is called after the first attempt.
-func (m *Membership) follow(ctx context.Context, address string, tried func()) {
+// keepJoining joins one address again and again. tried is called after the first attempt.
+func (m *Membership) keepJoining(ctx context.Context, address string, tried func()) {
 	defer tried()
 	for ctx.Err() == nil {
-		at, err := m.meet(ctx, address)
-		m.note(address, at, err)
+		at, err := m.joinAddress(ctx, address)
+		m.recordJoin(address, at, err)
 		tried()
 		pause := rejoinPaces * m.cfg.Pace
 		select {
@@ -113,8 +114,8 @@ func (m *Membership) follow(ctx context.Context, address string, tried func()) {
 	}
 }
 
-// meet exchanges all that is known with the nodes at one address, and returns where that is.
-func (m *Membership) meet(ctx context.Context, address string) ([]netip.AddrPort, error) {
+// joinAddress exchanges all that is known with the nodes at one address, and returns where that is.
+func (m *Membership) joinAddress(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	look, cancel := context.WithTimeout(ctx, dialTime)
 	defer cancel()
 	found, err := resolveAll(look, address)
@@ -129,25 +130,25 @@ func (m *Membership) meet(ctx context.Context, address string) ([]netip.AddrPort
 	return found, err
 }
 
-// apart is why an address could not be joined, and where it is, as far as that is known.
-type apart struct {
+// joinFailure is why an address could not be joined, and where it is, as far as that is known.
+type joinFailure struct {
 	why string
 	at  []netip.AddrPort
 }
 
-// note keeps why an address cannot be joined, and logs it when that begins and when it ends.
-func (m *Membership) note(address string, at []netip.AddrPort, err error) {
+// recordJoin keeps why an address cannot be joined, and logs it when that begins and when it ends.
+func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	_, before := m.apart[address]
+	_, before := m.joinFailures[address]
 	switch {
 	case err != nil:
-		m.apart[address] = apart{oneLine(err), at}
+		m.joinFailures[address] = joinFailure{oneLine(err), at}
 		if !before {
 			m.log.Warn("a node of cluster.join cannot be joined yet; it is tried again", "address", address, "error", oneLine(err))
 		}
 	case before:
-		delete(m.apart, address)
+		delete(m.joinFailures, address)
 		m.log.Info("a node of cluster.join is joined", "address", address)
 	}
 }
@@ -161,13 +162,14 @@ func oneLine(err error) string {
 	return err.Error()
 }
 
-// unjoined returns the addresses of Config.Join that cannot be joined, without those of nodes that have come by themselves since.
-func (m *Membership) unjoined() map[string]apart {
-	here := m.roster.here()
+// unjoined returns the addresses of Config.Join that cannot be joined, without those of nodes that have come by
+// themselves since.
+func (m *Membership) unjoined() map[string]joinFailure {
+	here := m.roster.addresses()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	left := maps.Clone(m.apart)
-	maps.DeleteFunc(left, func(_ string, a apart) bool {
+	left := maps.Clone(m.joinFailures)
+	maps.DeleteFunc(left, func(_ string, a joinFailure) bool {
 		return slices.ContainsFunc(a.at, func(at netip.AddrPort) bool { return slices.Contains(here, at) })
 	})
 	return left
@@ -180,18 +182,18 @@ func (m *Membership) Warnings() []string {
 	for _, address := range slices.Sorted(maps.Keys(unjoined)) {
 		all = append(all, fmt.Sprintf("cluster.join: no node can be joined at %s: %s: start it, or correct the address; cluster.name and the keys must be the same on all nodes", address, unjoined[address].why))
 	}
-	for _, o := range m.roster.rivals(m.at.Addr()) {
+	for _, o := range m.roster.nameConflicts(m.at.Addr()) {
 		all = append(all, fmt.Sprintf("another node, at %s, has this one's name %q: give each node its own node.name, and a node.data_dir that is no copy", o.GRPC, o.Name))
 	}
 	return all
 }
 
-// tellLoad gossips this node's load once a pace.
-func (m *Membership) tellLoad(ctx context.Context) {
+// gossipLoad gossips this node's load once a pace.
+func (m *Membership) gossipLoad(ctx context.Context) {
 	tick := time.NewTicker(m.cfg.Pace)
 	defer tick.Stop()
 	for seq := uint32(1); ; seq++ {
-		m.gossip.say(m.cfg.ID, loadMessage{ID: m.cfg.ID, Seq: seq, Load: (*m.load.Load())()}.encode())
+		m.gossip.broadcastOwn(m.cfg.ID, loadMessage{ID: m.cfg.ID, Seq: seq, Load: (*m.load.Load())()}.encode())
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -217,8 +219,8 @@ func (m *Membership) logChanges(ctx context.Context) {
 			}
 		}
 		known = now
-		for _, o := range m.roster.rivals(m.at.Addr()) {
-			if !rivals[o.ID] && m.answers(o) { // else it died a moment ago
+		for _, o := range m.roster.nameConflicts(m.at.Addr()) {
+			if !rivals[o.ID] && m.ping(o) { // else it died a moment ago
 				rivals[o.ID] = true
 				m.log.Error("another node has this one's name: give each node its own node.name, and a node.data_dir that is no copy", "name", o.Name, "grpc", o.GRPC)
 			}

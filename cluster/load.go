@@ -23,8 +23,8 @@ type loadMessage struct {
 	Load Load
 }
 
-// Layout of a load message: version, ID, then five big-endian numbers of 32 bits: seq, waiting, in flight, threads, wait in
-// microseconds. A later version may append to it without a new number, up to loadLimit.
+// Layout of a load message: version, ID, then five big-endian numbers of 32 bits: seq, waiting, in flight, threads,
+// wait in microseconds. A later version may append to it without a new number, up to loadLimit.
 const (
 	loadVersion = 1
 	idBytes     = 26 // a ULID as text

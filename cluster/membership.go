@@ -20,29 +20,29 @@ import (
 
 // Membership follows the other nodes by gossip, and tells them of this one. It is safe for concurrent use.
 type Membership struct {
-	cfg    Config
-	log    *slog.Logger
-	roster *roster
-	gossip *gossip
-	lines  *lines
-	list   *memberlist.Memberlist
-	at     netip.AddrPort // of this node's gossip, for others
-	host   string         // under which others reach this node
-	load   atomic.Pointer[func() Load]
+	cfg       Config
+	log       *slog.Logger
+	roster    *roster
+	gossip    *gossip
+	logWriter *logWriter
+	list      *memberlist.Memberlist
+	at        netip.AddrPort // of this node's gossip, for others
+	host      string         // under which others reach this node
+	load      atomic.Pointer[func() Load]
 
 	stop    context.CancelFunc
 	working sync.WaitGroup // the goroutines that Join starts
 	once    sync.Once
 	closed  error
 
-	telling sync.Mutex // held while memberlist is told what changed, so that the last change is told last
-	mu      sync.Mutex
-	self    Member           // as the others will see it, without its load
-	apart   map[string]apart // addresses of Config.Join at which nobody could be joined the last time
+	updating     sync.Mutex // held while memberlist is told what changed, so that the last change is told last
+	mu           sync.Mutex
+	self         Member                 // as the others will see it, without its load
+	joinFailures map[string]joinFailure // addresses of Config.Join at which nobody could be joined the last time
 }
 
-// New listens for gossip. It looks for nobody and tells nothing of this node before Join; until then there are no members,
-// and afterwards there may be none. Close must be called.
+// New listens for gossip. It looks for nobody and tells nothing of this node before Join; until then there are no
+// members, and afterwards there may be none. Close must be called.
 func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Membership, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 	}
 	self := Member{Name: cfg.Name, ID: cfg.ID, Store: cfg.Store, Version: cfg.Version, Protocol: inspection.Protocol, Database: cfg.Database}
 	m := &Membership{
-		cfg: cfg, log: log, roster: newRoster(self), lines: &lines{log: log}, stop: func() {}, self: self, apart: map[string]apart{},
+		cfg: cfg, log: log, roster: newRoster(self), logWriter: &logWriter{log: log}, stop: func() {}, self: self, joinFailures: map[string]joinFailure{},
 	}
 	m.gossip = newGossip(m.roster)
 	m.SetLoad(func() Load { return Load{} })
@@ -66,7 +66,7 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 	if m.list, err = memberlist.Create(mc); err != nil {
 		return nil, fmt.Errorf("listen for the cluster on %s: %w: is the port in use? Give another one in listen.cluster; where no address of this machine can be told, name it in cluster.advertise", cfg.Listen, err)
 	}
-	m.at = placeOf(m.list.LocalNode())
+	m.at = gossipAddress(m.list.LocalNode())
 	if m.host == "" {
 		m.host = m.at.Addr().String()
 	}
@@ -74,7 +74,8 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 	return m, nil
 }
 
-// settings are memberlist's. They also find out under which host others reach this node, where the configuration says it.
+// settings are memberlist's. They also find out under which host others reach this node, where the configuration says
+// it.
 func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
 	bind, err := resolve(ctx, m.cfg.Listen)
 	if err != nil {
@@ -105,7 +106,7 @@ func (m *Membership) settings(ctx context.Context) (*memberlist.Config, error) {
 	c.TCPTimeout = dialTime
 	c.EnableCompression = false
 	c.Delegate, c.Events = m.gossip, m.gossip
-	c.Logger = log.New(m.lines, "", 0)
+	c.Logger = log.New(m.logWriter, "", 0)
 	return c, nil
 }
 
@@ -147,9 +148,9 @@ func (m *Membership) Addr() string { return m.at.String() }
 // Members returns the other nodes that are alive, by name. The slice is shared: do not change it.
 func (m *Membership) Members() []Member { return *m.roster.list.Load() }
 
-// Changed returns a channel that is closed at the next change of who is alive or of what one says of itself, its load apart.
-// Take it before Members, so that no change is missed.
-func (m *Membership) Changed() <-chan struct{} { return m.roster.next() }
+// Changed returns a channel that is closed at the next change of who is alive or of what one says of itself, its load
+// apart. Take it before Members, so that no change is missed.
+func (m *Membership) Changed() <-chan struct{} { return m.roster.nextChange() }
 
 // Self returns this node as the others see it, with its load of now.
 func (m *Membership) Self() Member {
@@ -164,15 +165,15 @@ func (m *Membership) Self() Member {
 func (m *Membership) SetLoad(load func() Load) { m.load.Store(&load) }
 
 // SetReady tells the others what this node can judge.
-func (m *Membership) SetReady(ready Ready) { m.say(func(self *Member) { self.Ready = ready }) }
+func (m *Membership) SetReady(ready Ready) { m.updateSelf(func(self *Member) { self.Ready = ready }) }
 
 // SetDraining tells the others that this node is about to stop.
-func (m *Membership) SetDraining() { m.say(func(self *Member) { self.Draining = true }) }
+func (m *Membership) SetDraining() { m.updateSelf(func(self *Member) { self.Draining = true }) }
 
-// say changes what this node says of itself, and leaves it to gossip to spread that.
-func (m *Membership) say(change func(self *Member)) {
-	m.telling.Lock()
-	defer m.telling.Unlock()
+// updateSelf changes what this node says of itself, and leaves it to gossip to spread that.
+func (m *Membership) updateSelf(change func(self *Member)) {
+	m.updating.Lock()
+	defer m.updating.Unlock()
 	if err := m.describe(change); err != nil { // none of its callers makes it longer by more than a flag
 		m.log.Error("the cluster is not told what changed on this node", "error", err)
 		return
@@ -207,7 +208,7 @@ func (m *Membership) Close(ctx context.Context) error {
 		if err := m.list.Leave(farewell); err != nil {
 			m.log.Info("nobody heard that this node leaves the cluster; the others find out by themselves", "error", err)
 		}
-		m.lines.end()
+		m.logWriter.end()
 		m.closed = m.list.Shutdown()
 	})
 	return m.closed

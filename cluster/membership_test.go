@@ -297,7 +297,7 @@ func TestVersionsMixButProtocolsAndDatabasesDoNot(t *testing.T) {
 	newer.Version, newer.Database, elsewhere.Database = "9.0.0", "plant", "trial"
 	joined(t, newer)
 	joined(t, elsewhere)
-	joined(t, config("d", "4", a.Addr())).say(func(m *Member) { m.Protocol = 99 })
+	joined(t, config("d", "4", a.Addr())).updateSelf(func(m *Member) { m.Protocol = 99 })
 	until(t, a, "b is a member, c and d are named", func(members []Member) bool {
 		w := a.Rejected()
 		return names("b")(members) && len(w) == 2 && strings.Contains(w[0], `"c" records in another database`) &&

@@ -12,11 +12,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// gossipName is a node's name in memberlist. It has the start in it: under its old name on another port nobody would have a
-// restarted node for up to a minute.
+// gossipName is a node's name in memberlist. It has the start in it: under its old name on another port nobody would
+// have a restarted node for up to a minute.
 func gossipName(name, id string) string { return name + "/" + id }
 
-// encodeMeta writes what a node says of itself. Its length does not depend on what is ready, so that one that fits will fit.
+// encodeMeta writes what a node says of itself. Its length does not depend on what is ready, so that one that fits will
+// fit.
 func encodeMeta(m Member) ([]byte, error) {
 	b, err := pb.Marshal(&assayv1.MemberMeta{
 		Store: m.Store, Grpc: m.GRPC, Http: m.HTTP, Version: m.Version, Protocol: uint32(m.Protocol), Draining: m.Draining, Ready: m.Ready[:],

@@ -7,9 +7,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Ready is the set of (recipe, model) pairs that a node can judge frames with: a Bloom filter of fixed size, because gossip
-// has 512 bytes for all that a node says of itself. It never denies a pair that is in it. Of 50 pairs in it, it claims one of
-// 10,000 others by mistake; of 200, one of 100: the node itself then refuses the frame with ErrNotReady. Equal sets are ==.
+// Ready is the set of (recipe, model) pairs that a node can judge frames with: a Bloom filter of fixed size, because
+// gossip has 512 bytes for all that a node says of itself. It never denies a pair that is in it. Of 50 pairs in it, it
+// claims one of 10,000 others by mistake; of 200, one of 100: the node itself then refuses the frame with ErrNotReady.
+// Equal sets are ==.
 type Ready [readyBytes]byte
 
 const (

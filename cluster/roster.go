@@ -17,26 +17,26 @@ type roster struct {
 	list atomic.Pointer[[]Member] // what Members returns; never changed, but replaced
 
 	mu      sync.Mutex
-	alive   map[string]*known // by ID, as gossip says: a start that was replaced among them, until it is found dead
-	seqs    map[string]uint32 // number of the last load message, by ID
-	changed chan struct{}     // closed, and replaced, at a change that is more than load
+	alive   map[string]*rosterEntry // by ID, as gossip says: a start that was replaced among them, until it is found dead
+	seqs    map[string]uint32       // number of the last load message, by ID
+	changed chan struct{}           // closed, and replaced, at a change that is more than load
 }
 
-// known is a node that is alive, and where it gossips.
-type known struct {
+// rosterEntry is a node that is alive, and where it gossips.
+type rosterEntry struct {
 	Member
 	at       netip.AddrPort
 	rejected error // why its last handshake proved nothing; nil: it did, or there was none
 }
 
 func newRoster(self Member) *roster {
-	r := &roster{self: self, alive: map[string]*known{}, seqs: map[string]uint32{}, changed: make(chan struct{})}
+	r := &roster{self: self, alive: map[string]*rosterEntry{}, seqs: map[string]uint32{}, changed: make(chan struct{})}
 	r.list.Store(&[]Member{})
 	return r
 }
 
-// enter takes what gossip says of a node that is alive.
-func (r *roster) enter(m Member, at netip.AddrPort) {
+// upsert takes what gossip says of a node that is alive.
+func (r *roster) upsert(m Member, at netip.AddrPort) {
 	if m.ID == r.self.ID {
 		return
 	}
@@ -46,7 +46,7 @@ func (r *roster) enter(m Member, at netip.AddrPort) {
 		m.Load, m.Heard = old.Load, old.Heard
 		m.Verified = old.Verified && old.endpoint() == m.endpoint()
 	}
-	r.alive[m.ID] = &known{Member: m, at: at}
+	r.alive[m.ID] = &rosterEntry{Member: m, at: at}
 	r.publish(true)
 }
 
@@ -59,8 +59,8 @@ func (r *roster) leave(id string) {
 	r.publish(true)
 }
 
-// heard takes a load message, and says whether it was news.
-func (r *roster) heard(msg loadMessage, now time.Time) bool {
+// updateLoad takes a load message, and says whether it was news.
+func (r *roster) updateLoad(msg loadMessage, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.alive[msg.ID]
@@ -74,7 +74,7 @@ func (r *roster) heard(msg loadMessage, now time.Time) bool {
 }
 
 // publish makes the list that others see. mu is held.
-func (r *roster) publish(ring bool) {
+func (r *roster) publish(notify bool) {
 	latest := map[[2]string]string{{r.self.Name, r.self.Store}: r.self.ID}
 	for _, m := range r.alive {
 		node := [2]string{m.Name, m.Store}
@@ -88,18 +88,18 @@ func (r *roster) publish(ring bool) {
 	}
 	slices.SortFunc(list, func(a, b Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	r.list.Store(&list)
-	if ring {
+	if notify {
 		close(r.changed)
 		r.changed = make(chan struct{})
 	}
 }
 
-// rivals returns who has this node's name and is no earlier start of it. One with the same data on the same machine is: the
-// data directory is locked.
-func (r *roster) rivals(here netip.Addr) []known {
+// nameConflicts returns who has this node's name and is no earlier start of it. One with the same data on the same
+// machine is: the data directory is locked.
+func (r *roster) nameConflicts(here netip.Addr) []rosterEntry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var found []known
+	var found []rosterEntry
 	for _, id := range slices.Sorted(maps.Keys(r.alive)) {
 		if m := r.alive[id]; m.Name == r.self.Name && (m.Store != r.self.Store || m.at.Addr() != here) {
 			found = append(found, *m)
@@ -108,8 +108,8 @@ func (r *roster) rivals(here netip.Addr) []known {
 	return found
 }
 
-// here returns where the members gossip.
-func (r *roster) here() (all []netip.AddrPort) {
+// addresses returns where the members gossip.
+func (r *roster) addresses() (all []netip.AddrPort) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range *r.list.Load() {
@@ -118,7 +118,7 @@ func (r *roster) here() (all []netip.AddrPort) {
 	return all
 }
 
-func (r *roster) next() <-chan struct{} {
+func (r *roster) nextChange() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.changed

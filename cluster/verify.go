@@ -71,7 +71,8 @@ func (r *roster) setVerified(o Member, rejected error) (first bool) {
 	return first
 }
 
-// Rejected returns a warning for each member that failed to prove that it is a node, or has another protocol or database.
+// Rejected returns a warning for each member that failed to prove that it is a node, or has another protocol or
+// database.
 func (m *Membership) Rejected() (warnings []string) {
 	m.roster.mu.Lock()
 	defer m.roster.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 
 func TestAComplaintOfGossipIsLoggedOnce(t *testing.T) {
 	var log bytes.Buffer
-	l := &lines{log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+	l := &logWriter{log: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}

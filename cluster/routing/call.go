@@ -1,4 +1,4 @@
-package cluster
+package routing
 
 import (
 	"context"
@@ -8,10 +8,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/keepalive"
 
+	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -26,10 +24,10 @@ type reply struct {
 	took      time.Duration       // at the other node
 }
 
-// peer is a way to another node. It may be used by many goroutines.
+// peer is a connection to another node. It may be used by many goroutines.
 type peer interface {
-	// judge sends a frame, or with ask only the question when such a frame would be judged. reserve is what of the job's time the
-	// way takes. An error means that the node did not answer.
+	// judge sends a frame, or with ask only the question when such a frame would be judged. reserve is the expected
+	// network latency. An error means that the node did not answer.
 	judge(ctx context.Context, job inspection.Job, reserve time.Duration, ask bool) (reply, error)
 	Close() error
 }
@@ -37,24 +35,8 @@ type peer interface {
 // connection is a peer over gRPC.
 type connection struct{ *grpc.ClientConn }
 
-// Transport returns the credentials for calling a member. Their handshake fails with ErrUnauthenticated unless the other
-// side proves that it is that node. nil is plain text, for tests.
-type Transport func(to Member) credentials.TransportCredentials
-
-// connect is how a node reaches another one.
-func (t Transport) connect(to Member) (*grpc.ClientConn, error) {
-	var secure []grpc.DialOption
-	if t != nil {
-		secure = append(secure, grpc.WithTransportCredentials(t(to)))
-	}
-	return proto.Connect(to.GRPC, append(append(proto.DialOptions(), secure...),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // ends calls to a node that hangs
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second}, MinConnectTimeout: 2 * time.Second}),
-	)...)
-}
-
-func (t Transport) dial(to Member) (peer, error) {
-	conn, err := t.connect(to)
+func dial(t cluster.Transport, to cluster.Member) (peer, error) {
+	conn, err := t.Connect(to)
 	if err != nil {
 		return nil, err
 	}
@@ -89,12 +71,12 @@ func (c connection) judge(ctx context.Context, job inspection.Job, reserve time.
 	case answer.GetJudgement() == nil:
 		return r, errors.New("the answer holds neither a judgement nor a refusal")
 	}
-	r.judgement, err = homely(proto.ToJudgement(answer.GetJudgement()), job)
+	r.judgement, err = withLocalRefs(proto.ToJudgement(answer.GetJudgement()), job)
 	return r, err
 }
 
-// homely gives a judgement this node's references: one digest may have several revisions.
-func homely(j inspection.Judgement, job inspection.Job) (inspection.Judgement, error) {
+// withLocalRefs gives a judgement this node's references: one digest may have several revisions.
+func withLocalRefs(j inspection.Judgement, job inspection.Job) (inspection.Judgement, error) {
 	if j.Recipe.Digest != job.Recipe.Digest || j.Model.Digest != job.Model.Digest {
 		return inspection.Judgement{}, fmt.Errorf("judged by recipe %.12s… and model %.12s…, asked for %.12s… and %.12s…", j.Recipe.Digest, j.Model.Digest, job.Recipe.Digest, job.Model.Digest)
 	}

@@ -1,4 +1,4 @@
-package cluster
+package routing
 
 import (
 	"context"
@@ -8,19 +8,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// errRefused stands for an answer without a judgement. Nobody sees it: this node has the last word.
+// errRefused stands for an answer without a judgement. Nobody sees it: the local engine then judges.
 var errRefused = errors.New("refused by another node")
 
 // outcome is what this node or another one made of a frame.
 type outcome struct {
 	judgement inspection.Judgement
 	err       error
-	here      bool
+	local     bool
 }
 
-// send lets another node judge a frame. This node begins with it too where the other one does not answer, refuses, or falls
-// silent; never because the deadline is near, for that would double the work of a cluster that is busy.
-func (r *Router) send(ctx context.Context, job inspection.Job, t *trip) (inspection.Judgement, error) {
+// send lets another node judge a frame. This node begins with it too where the other one does not answer, refuses, or
+// falls silent; never because the deadline is near, for that would double the work of a cluster that is busy.
+func (r *Router) send(ctx context.Context, job inspection.Job, t *route) (inspection.Judgement, error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	outcomes, open, here := make(chan outcome, 2), 0, false
@@ -32,11 +32,11 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *trip) (inspect
 			outcomes <- judge()
 		})
 	}
-	home := func() {
+	local := func() {
 		here = true
 		begin(func() outcome {
 			var j inspection.Judgement
-			err := inspection.Guard(func() (err error) { j, err = r.home.Inspect(ctx, job); return err })
+			err := inspection.Guard(func() (err error) { j, err = r.local.Inspect(ctx, job); return err })
 			return outcome{j, err, true}
 		})
 	}
@@ -52,21 +52,21 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *trip) (inspect
 			if o.err == nil {
 				return o.judgement, nil
 			}
-			if o.here {
+			if o.local {
 				if last = o.err; inspection.ReasonFor(last).Rules() {
 					return inspection.Judgement{}, last // the frame is at fault, wherever it is judged
 				}
 			} else if !here {
-				home() // the engine refuses it if there is no time
+				local() // the engine refuses it if there is no time
 			}
 		case <-overdue.C:
 			switch {
 			case here:
 			case !asked.IsZero() && r.fellSilent(t.to, asked):
-				home()
+				local()
 			default:
-				asked = time.Now() // who is only slow says so
-				r.inquire(t, job)  //nolint:contextcheck // the probe outlives the frame and ends with the router
+				asked = time.Now()     // who is only slow says so
+				r.probeOverdue(t, job) //nolint:contextcheck // the probe outlives the frame and ends with the router
 				overdue.Reset(t.slack())
 			}
 		case <-ctx.Done():
@@ -77,61 +77,62 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *trip) (inspect
 }
 
 // slack is how late an answer may be before its node counts as silent.
-func (t *trip) slack() time.Duration { return t.done/2 + grace }
+func (t *route) slack() time.Duration { return t.done/2 + grace }
 
-// inquire asks a node whose answer is overdue, so that it can say that it lives.
-func (r *Router) inquire(t *trip, job inspection.Job) {
+// probeOverdue asks a node whose answer is overdue, so that it can say that it lives.
+func (r *Router) probeOverdue(t *route, job inspection.Job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ask(t.to, t.word, job, time.Now())
+	r.probe(t.to, t.quote, job, time.Now())
 }
 
-// fellSilent reports whether a node whose answer is overdue has said nothing since a time, and then sends it nothing more.
-func (r *Router) fellSilent(b *book, since time.Time) bool {
+// fellSilent reports whether a node whose answer is overdue has said nothing since a time, and then sends it nothing
+// more.
+func (r *Router) fellSilent(p *peerState, since time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !b.heard.Before(since) {
+	if !p.lastReply.Before(since) {
 		return false
 	}
 	r.silent.Inc()
-	r.distrust(b, "an answer is overdue")
+	r.suspend(p, "an answer is overdue")
 	return true
 }
 
-// distrust sends a node nothing until it speaks. mu is held.
-func (r *Router) distrust(b *book, why string) {
-	if !b.silent {
-		r.log.Warn("a member gets no frames until it speaks again", "member", b.member.Name, "why", why)
+// suspend sends a node nothing until it speaks. mu is held.
+func (r *Router) suspend(p *peerState, why string) {
+	if !p.silent {
+		r.log.Warn("a member gets no frames until it speaks again", "member", p.member.Name, "why", why)
 	}
-	b.silent = true
+	p.silent = true
 }
 
 // call sends a frame and notes what its node says.
-func (r *Router) call(ctx context.Context, job inspection.Job, t *trip) outcome {
+func (r *Router) call(ctx context.Context, job inspection.Job, t *route) outcome {
 	start := time.Now()
-	answer, err := r.judgeAt(ctx, t.to.way, job, t.way, false)
+	answer, err := r.judgeAt(ctx, t.to.conn, job, t.expectedLatency, false)
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t.to.has.settle(t.each)
+	t.to.backlog.settle(t.each)
 	if err != nil {
 		if ctx.Err() != nil {
 			r.frames.WithLabelValues(abandoned).Inc()
 			return outcome{err: err}
 		}
 		r.frames.WithLabelValues(broken).Inc()
-		r.distrust(t.to, err.Error())
+		r.suspend(t.to, err.Error())
 		return outcome{err: err}
 	}
-	t.to.hear(t.word, answer.next, now)
-	t.word.way, t.word.wayAt = max(now.Sub(start)-answer.took, 0), now
+	t.to.recordForecast(t.quote, answer.next, now)
+	t.quote.latency, t.quote.latencyAt = max(now.Sub(start)-answer.took, 0), now
 	if answer.refusal != "" {
 		r.frames.WithLabelValues(refused).Inc()
-		t.word.refuse(answer.refusal, t.ready)
+		t.quote.recordRefusal(answer.refusal, t.ready)
 		return outcome{err: errRefused}
 	}
 	r.frames.WithLabelValues(judged).Inc()
-	answer.judgement.Timings.Forward = t.word.way
+	answer.judgement.Timings.Forward = t.quote.latency
 	return outcome{judgement: answer.judgement}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package routing
 
 import (
 	"context"
@@ -14,12 +14,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/inspection"
 )
 
 const ms = time.Millisecond
 
-// fakeNode judges in virtual time: one frame after another on each of its threads. It is a home, or another node's end of a call.
+// fakeNode judges in virtual time: one frame after another on each of its threads. It is a home, or another node's end
+// of a call.
 type fakeNode struct {
 	name  string
 	takes time.Duration // one frame
@@ -126,7 +128,7 @@ type fakes struct {
 	*Router
 	home    *fakeNode
 	nodes   []*fakeNode
-	members []Member
+	members []cluster.Member
 	reg     *prometheus.Registry
 }
 
@@ -135,15 +137,15 @@ var (
 	model  = inspection.ModelRef{Name: "m", Version: "1", Digest: "model"}
 )
 
-func newFakes(home *fakeNode, nodes ...*fakeNode) *fakes {
-	f := &fakes{home: home, nodes: nodes, reg: prometheus.NewRegistry()}
-	var ready Ready
+func newFakes(local *fakeNode, nodes ...*fakeNode) *fakes {
+	f := &fakes{home: local, nodes: nodes, reg: prometheus.NewRegistry()}
+	var ready cluster.Ready
 	ready.Add(recipe.Digest, model.Digest)
 	for _, n := range nodes {
-		f.members = append(f.members, Member{Name: n.name, ID: n.name, GRPC: n.name, Protocol: inspection.Protocol, Ready: ready})
+		f.members = append(f.members, cluster.Member{Name: n.name, ID: n.name, GRPC: n.name, Protocol: inspection.Protocol, Ready: ready})
 	}
-	f.Router = NewRouter(home, func() []Member { return f.members }, nil, slog.New(slog.DiscardHandler), f.reg)
-	f.dial = func(to Member) (peer, error) {
+	f.Router = NewRouter(local, func() []cluster.Member { return f.members }, nil, slog.New(slog.DiscardHandler), f.reg)
+	f.dial = func(to cluster.Member) (peer, error) {
 		address := to.GRPC
 		return f.nodes[slices.IndexFunc(f.nodes, func(n *fakeNode) bool { return n.name == address })], nil
 	}
@@ -223,7 +225,7 @@ func TestOnlyTwoMembersThatCanJudgeAreAsked(t *testing.T) {
 			}
 			f := newFakes(newFake("home", 1, 20*ms), nodes...)
 			f.members[0].Draining = true
-			f.members[1].Ready = Ready{}
+			f.members[1].Ready = cluster.Ready{}
 			f.members[2].Protocol++
 			f.members[3].Load.Wait = 60 * ms // beyond the frame's budget
 			f.busy(10 * ms)
@@ -289,7 +291,7 @@ func TestWhatASilentMemberHasIsBegunHereToo(t *testing.T) {
 		}
 		a.set(func() { a.hangs = false })
 		f.busy(time.Hour)
-		time.Sleep(askFor) // the question that it did not answer ends
+		time.Sleep(probeTimeout) // the question that it did not answer ends
 		go f.by(t, job(time.Minute))
 		time.Sleep(ms)
 		if who, _ := f.by(t, job(0)); who != "a" {
@@ -302,7 +304,8 @@ func TestWhatASilentMemberHasIsBegunHereToo(t *testing.T) {
 	})
 }
 
-// A member that is late and speaks is slow, not dead. Its frame is not begun a second time, however near the deadline is.
+// A member that is late and speaks is slow, not dead. Its frame is not begun a second time, however near the deadline
+// is.
 func TestAFrameIsNotBegunTwiceForItsDeadline(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
@@ -393,7 +396,7 @@ func TestSomeFramesStayAtHome(t *testing.T) {
 func TestWhatIsKnownOfAMemberAges(t *testing.T) {
 	now := time.Now()
 	said := inspection.Forecast{Wait: 40 * ms, Takes: 20 * ms, Each: 10 * ms}
-	home := inspection.Forecast{Wait: 7 * ms, Takes: 30 * ms, Each: 15 * ms}
+	local := inspection.Forecast{Wait: 7 * ms, Takes: 30 * ms, Each: 15 * ms}
 	for _, c := range []struct {
 		name string
 		age  time.Duration
@@ -408,14 +411,14 @@ func TestWhatIsKnownOfAMemberAges(t *testing.T) {
 		{"long ago", 200 * ms, 0, said, 120 * ms}, // by gossip
 		{"never said anything", time.Hour, 0, inspection.Forecast{}, 130 * ms},
 	} {
-		b := &book{member: Member{Load: Load{Wait: 100 * ms}}}
-		w := &word{said: c.said, at: now.Add(-c.age)}
+		p := &peerState{member: cluster.Member{Load: cluster.Load{Wait: 100 * ms}}}
+		q := &quote{forecast: c.said, at: now.Add(-c.age)}
 		for range c.sent {
-			b.has.add(c.said.Each, now)
-			b.sent += c.said.Each
+			p.backlog.add(c.said.Each, now)
+			p.sent += c.said.Each
 		}
-		f := b.forecast(w, home, now)
-		if got := b.has.done(f, now); got != c.want {
+		f := p.forecast(q, local, now)
+		if got := p.backlog.done(f, now); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -425,7 +428,7 @@ func TestAPanicInACallToAPeerLeavesTheFrameAtHome(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
 		defer f.end(t)
-		f.dial = func(Member) (peer, error) { return (*fakeNode)(nil), nil } // judge panics
+		f.dial = func(cluster.Member) (peer, error) { return (*fakeNode)(nil), nil } // judge panics
 		f.busy(100 * ms)
 		if who, _ := f.by(t, job(0)); who != "home" {
 			t.Errorf("got %s, want home", who)

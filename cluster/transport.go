@@ -1,0 +1,28 @@
+package cluster
+
+import (
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/keepalive"
+
+	"github.com/assay-vision/assay/proto"
+)
+
+// Transport returns the credentials for calling a member. Their handshake fails with ErrUnauthenticated unless the
+// other side proves that it is that node. nil is plain text, for tests.
+type Transport func(to Member) credentials.TransportCredentials
+
+// Connect returns a connection to a member, which the caller must close. The handshake happens at the first call.
+func (t Transport) Connect(to Member) (*grpc.ClientConn, error) {
+	var secure []grpc.DialOption
+	if t != nil {
+		secure = append(secure, grpc.WithTransportCredentials(t(to)))
+	}
+	return proto.Connect(to.GRPC, append(append(proto.DialOptions(), secure...),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // ends calls to a node that hangs
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second}, MinConnectTimeout: 2 * time.Second}),
+	)...)
+}
