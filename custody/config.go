@@ -15,27 +15,28 @@ type Config struct {
 	// Node is the name written into judgements that the desk itself makes.
 	Node string
 	// InFlight is how many frames may be judged at the same time, late ones included: each holds its image bytes.
-	// Beyond it a frame is not judged, its image is shed, and it is recorded as the recipe's fallback with reason OVERLOADED.
+	// Beyond it a frame is not judged, its image is shed, and it is recorded as the recipe's fallback with reason
+	// OVERLOADED.
 	InFlight int
 	// PoisonAttempts is the delivery, counted from 1, from which on a frame without a record is not judged any more.
 	PoisonAttempts int
 	// CommitGroup is the most entries of one commit.
 	CommitGroup int
-	// CommitSpacing is how soon after a commit began the next one may begin, while at least twice as many frames are being
-	// judged as wait for it, or Busy: so that groups do not fall apart into many small commits. Nobody waits for it longer than
-	// their deadline allows, and a frame alone never does. 0: none.
+	// CommitSpacing is how soon after a commit began the next one may begin, while at least twice as many frames are
+	// being judged as wait for it, or Busy: so that groups do not fall apart into many small commits. Nobody waits for
+	// it longer than their deadline allows, and a frame alone never does. 0: none.
 	CommitSpacing time.Duration
-	// Busy is how many frames must be judged at the same time to keep all processors at work: then nothing stands still for
-	// want of the frames that cameras send only after an answer. 0: no number is enough.
+	// Busy is how many frames must be judged at the same time to keep all processors at work: then nothing stands still
+	// for want of the frames that cameras send only after an answer. 0: no number is enough.
 	Busy int
 	// CommitQueue is how many writes may wait for the commit before theirs. Beyond it nothing can be recorded in time,
 	// and frames are answered by the fallback with recorded=false at once.
 	CommitQueue int
-	// Unrecorded is how many frames that were answered without a record are remembered, so that what the line was told is
-	// recorded when they come again. About 300 bytes each. Beyond it the oldest is forgotten.
+	// Unrecorded is how many frames that were answered without a record are remembered, so that what the line was told
+	// is recorded when they come again. About 300 bytes each. Beyond it the oldest is forgotten.
 	Unrecorded int
-	// CommitReserve is what a commit is taken to last, until the first eight were measured: a local disk takes one or two
-	// milliseconds, a rotating one ten to thirty.
+	// CommitReserve is what a commit is taken to last, until the first eight were measured: a local disk takes one or
+	// two milliseconds, a rotating one ten to thirty.
 	CommitReserve time.Duration
 	// ReplyMargin is how long before the deadline the last reply leaves the desk, for its way out of the node. 0: none.
 	ReplyMargin time.Duration

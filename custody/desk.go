@@ -19,10 +19,11 @@ type Store interface {
 	// recorded already must not become a second one: a commit that was reported as failed may have happened.
 	// ErrDiskFull means that nothing can be recorded until space is back. The slice is lent for the call.
 	Commit(ctx context.Context, entries []inspection.Entry) error
-	// Lookup returns the recorded result of a key, or an error that wraps inspection.ErrNotFound where its frame has still
-	// to be judged; the result beside that error holds what was announced or said of the key before.
+	// Lookup returns the recorded result of a key, or an error that wraps inspection.ErrNotFound where its frame has
+	// still to be judged; the result beside that error holds what was announced or said of the key before.
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
-	// LastImage returns the XXH128 of the last picture that was recorded of a key's camera, whatever the session; empty where there is none.
+	// LastImage returns the XXH128 of the last picture that was recorded of a key's camera, whatever the session; empty
+	// where there is none.
 	LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error)
 }
 
@@ -37,8 +38,8 @@ type Picture struct {
 	Data      *inspection.Buffer
 }
 
-// Images takes the pictures that the desk decided to keep. Keep must return at once; the bytes are lent for the call, and
-// whoever uses them later takes a reference.
+// Images takes the pictures that the desk decided to keep. Keep must return at once; the bytes are lent for the call,
+// and whoever uses them later takes a reference.
 type Images interface {
 	Keep(p Picture)
 }
@@ -55,22 +56,22 @@ type Desk struct {
 	log    *slog.Logger
 	m      *metrics
 
-	writer  *writer
-	reserve *reserve
-	told    *ledger
-	keeper  *keeper
-	frozen  frozen
-	timers  sync.Pool // see alarm
+	writer    *writer
+	reserve   *reserve
+	announced *ledger
+	retention *retention
+	frozen    frozen
+	timers    sync.Pool // see alarm
 
 	judging context.Context // the engine's; ends when Close gives up waiting
 	storing context.Context // the store's; ends when Close gives up what was not recorded by then
 	abort   [2]context.CancelFunc
-	work    sync.WaitGroup // flights, which the writer must outlive
+	work    sync.WaitGroup // in-flight frames, which the writer must outlive
 
-	mu      sync.Mutex
-	flights map[inspection.FrameKey]*flight
-	places  int // flights that hold a place of cfg.InFlight
-	closed  bool
+	mu     sync.Mutex
+	frames map[inspection.FrameKey]*inFlight
+	slots  int // in-flight frames that hold a slot of cfg.InFlight
+	closed bool
 }
 
 // New returns a desk that judges with engine and records in store. The engine's Inspect must return when its ctx ends.
@@ -90,9 +91,9 @@ func New(cfg Config, engine inspection.Inspector, store Store, images Images, lo
 	}
 	d := &Desk{
 		cfg: cfg, engine: engine, store: store, images: images, log: log, m: newMetrics(reg),
-		reserve: newReserve(cfg.CommitReserve), told: newLedger(cfg.Unrecorded), keeper: newKeeper(cfg.KeepSimulated),
-		frozen:  frozen{store: store, before: map[camera]string{}},
-		flights: map[inspection.FrameKey]*flight{},
+		reserve: newReserve(cfg.CommitReserve), announced: newLedger(cfg.Unrecorded), retention: newRetention(cfg.KeepSimulated),
+		frozen: frozen{store: store, before: map[camera]string{}},
+		frames: map[inspection.FrameKey]*inFlight{},
 	}
 	d.judging, d.abort[0] = context.WithCancel(context.Background())
 	d.storing, d.abort[1] = context.WithCancel(context.Background())
@@ -114,10 +115,10 @@ func (d *Desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answ
 		job.Received = time.Now()
 	}
 	sum := xxh128Of(job.Frame.Image.Data)
-	due := d.lastCall(job)
+	due := d.replyAlarm(job)
 	defer due.stop()
 	for {
-		f, joined, err := d.board(job, sum)
+		f, joined, err := d.admit(job, sum)
 		switch {
 		case errors.Is(err, inspection.ErrOverloaded):
 			return d.unrecorded(job, d.fallback(job, inspection.ReasonOverloaded, err.Error())), nil
@@ -138,37 +139,37 @@ func (d *Desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answ
 	}
 }
 
-// board finds the flight of a key or starts one for this job.
-func (d *Desk) board(job inspection.Job, sum string) (f *flight, joined bool, err error) {
+// admit finds the in-flight frame of a key or starts one for this job.
+func (d *Desk) admit(job inspection.Job, sum string) (f *inFlight, joined bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
 		return nil, false, inspection.ErrClosed
 	}
-	if f := d.flights[job.Frame.Key]; f != nil {
+	if f := d.frames[job.Frame.Key]; f != nil {
 		return f, true, nil
 	}
-	if len(d.flights) >= d.cfg.InFlight+d.cfg.CommitQueue {
+	if len(d.frames) >= d.cfg.InFlight+d.cfg.CommitQueue {
 		return nil, false, inspection.ErrOverloaded
 	}
-	f = newFlight(job, sum, d.places < d.cfg.InFlight)
-	if f.placed {
-		d.places++
+	f = newInFlight(job, sum, d.slots < d.cfg.InFlight)
+	if f.hasSlot {
+		d.slots++
 	}
-	d.flights[job.Frame.Key] = f
-	d.m.inFlight.Set(float64(len(d.flights)))
-	d.work.Go(func() { d.fly(f) })
+	d.frames[job.Frame.Key] = f
+	d.m.inFlight.Set(float64(len(d.frames)))
+	d.work.Go(func() { d.run(f) })
 	return f, false, nil
 }
 
-// await waits for a flight's end, no longer than until the last call. What then leaves unrecorded is told to the flight,
-// which records it beside the judgement.
-func (d *Desk) await(ctx context.Context, f *flight, job inspection.Job, joined bool, due alarm) (inspection.Answer, error) {
+// await waits for an in-flight frame's end, no longer than until the reply deadline. What then leaves unrecorded is
+// told to the in-flight frame, which records it beside the judgement.
+func (d *Desk) await(ctx context.Context, f *inFlight, job inspection.Job, joined bool, due alarm) (inspection.Answer, error) {
 	select {
 	case <-f.done:
 	case <-due.c:
 		answer := unrecordedAnswer(job, d.fallback(job, f.reason(), "no record by the deadline"), f.known()...)
-		if f.tell(announcement(answer)) {
+		if f.announce(announcement(answer)) {
 			d.answered(job, answer)
 			return answer, nil
 		}
@@ -187,8 +188,8 @@ func (d *Desk) await(ctx context.Context, f *flight, job inspection.Job, joined 
 	return answer, nil
 }
 
-// unrecorded answers a frame that is not in flight any more, or never was. What the line is told by it is remembered and
-// recorded when the camera sends the frame again.
+// unrecorded answers a frame that is not in flight any more, or never was. What the line is told by it is remembered
+// and recorded when the camera sends the frame again.
 func (d *Desk) unrecorded(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
 	answer := unrecordedAnswer(job, j, known...)
 	d.remember(job.Frame.Key, announcement(answer))
@@ -197,7 +198,7 @@ func (d *Desk) unrecorded(job inspection.Job, j inspection.Judgement, known ...i
 }
 
 func (d *Desk) remember(key inspection.FrameKey, as ...inspection.Announcement) {
-	d.m.forgotten.Add(float64(d.told.add(key, as...)))
+	d.m.forgotten.Add(float64(d.announced.add(key, as...)))
 }
 
 // answered counts one answer that leaves the desk.
@@ -215,8 +216,8 @@ func (d *Desk) answered(job inspection.Job, a inspection.Answer) {
 	}
 }
 
-// Announce records what the camera itself told the gate for a frame, and returns when it is on disk. simulated says which
-// side of the wall it belongs to, should it come before its frame.
+// Announce records what the camera itself told the gate for a frame, and returns when it is on disk. simulated says
+// which side of the wall it belongs to, should it come before its frame.
 func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool) error {
 	if err := key.Validate(); err != nil {
 		return fmt.Errorf("record announcement of %s: %w", key, err)
@@ -224,7 +225,7 @@ func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspecti
 	if !a.Verdict.FallbackVerdict() {
 		return fmt.Errorf("%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED", inspection.ErrInvalid, key, a.Verdict)
 	}
-	return d.note(ctx, "announcement", inspection.Entry{Key: key, Announcement: &a, Simulated: simulated})
+	return d.commitEntry(ctx, "announcement", inspection.Entry{Key: key, Announcement: &a, Simulated: simulated})
 }
 
 // Drop records frames that the camera gave up or never sent, and returns when that is on disk.
@@ -234,11 +235,11 @@ func (d *Desk) Drop(ctx context.Context, drop inspection.Drop) error {
 	if err := drop.Validate(); err != nil {
 		return fmt.Errorf("record drop of %s: %w", key, err)
 	}
-	return d.note(ctx, "drop", inspection.Entry{Key: key, Drop: &drop, Simulated: drop.Simulated})
+	return d.commitEntry(ctx, "drop", inspection.Entry{Key: key, Drop: &drop, Simulated: drop.Simulated})
 }
 
-// note commits one entry that is no answer.
-func (d *Desk) note(ctx context.Context, what string, e inspection.Entry) error {
+// commitEntry commits one entry that is no answer.
+func (d *Desk) commitEntry(ctx context.Context, what string, e inspection.Entry) error {
 	w, err := d.writer.submit([]inspection.Entry{e}, time.Time{})
 	if err != nil {
 		return fmt.Errorf("record %s of %s: %w", what, e.Key, err)
@@ -254,9 +255,9 @@ func (d *Desk) note(ctx context.Context, what string, e inspection.Entry) error 
 	return nil
 }
 
-// Close takes no more frames, waits until those in custody are recorded, late answers included, and stops. When ctx ends
-// first it aborts the engine, records what can be recorded at once, aborts the store, and returns ctx's error. It may be
-// called again.
+// Close takes no more frames, waits until those in custody are recorded, late answers included, and stops. When ctx
+// ends first it aborts the engine, records what can be recorded at once, aborts the store, and returns ctx's error. It
+// may be called again.
 func (d *Desk) Close(ctx context.Context) error {
 	d.mu.Lock()
 	d.closed = true

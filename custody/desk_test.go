@@ -192,16 +192,16 @@ func TestLateEngine(t *testing.T) {
 
 // The engine is told decide_by: what it would finish between that and the deadline is no use to the line.
 func TestEngineIsToldWhenTheDeskDecides(t *testing.T) {
-	var told time.Time
+	var announced time.Time
 	engine := &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
-		told = job.Deadline
+		announced = job.Deadline
 		return time.Millisecond, modelSays(job, inspection.Pass), nil
 	}}
 	onBench(t, engine, nil, func(t *testing.T, b *bench) {
 		job := newJob(1, "a")
 		b.inspect(t, job)
 		cfg := Default()
-		if got, want := told.Sub(job.Received), budget-cfg.ReplyMargin-cfg.CommitReserve; got != want {
+		if got, want := announced.Sub(job.Received), budget-cfg.ReplyMargin-cfg.CommitReserve; got != want {
 			t.Errorf("the engine was given %v, want %v of a budget of %v", got, want, budget)
 		}
 	})

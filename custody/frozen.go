@@ -8,7 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// frozen knows cameras that were frozen before the desk was opened. The engine remembers what it has seen, and it has seen nothing yet.
+// frozen knows cameras that were frozen before the desk was opened. The engine remembers what it has seen, and it has
+// seen nothing yet.
 type frozen struct {
 	store Store
 
@@ -16,7 +17,8 @@ type frozen struct {
 	before map[camera]string // XXH128 of the last picture that was recorded; empty: another one has come since
 }
 
-// repeats reports whether a picture is the camera's last one from before the desk was opened, and no other has come since.
+// repeats reports whether a picture is the camera's last one from before the desk was opened, and no other has come
+// since.
 func (z *frozen) repeats(ctx context.Context, key inspection.FrameKey, xxh128 string) (bool, error) {
 	id := camera{key.Line, key.Station, key.Camera}
 	z.mu.Lock()

@@ -16,7 +16,7 @@ type reply struct {
 
 // judge returns the primary judgement of a frame by its decide_by. late is set when the engine is still at it then: its
 // answer will come there.
-func (d *Desk) judge(f *flight) (j inspection.Judgement, late <-chan struct{}) {
+func (d *Desk) judge(f *inFlight) (j inspection.Judgement, late <-chan struct{}) {
 	d.writer.judging.Add(1)
 	defer d.writer.judging.Add(-1)
 	received := time.Since(f.job.Received)
@@ -33,13 +33,13 @@ func (d *Desk) judge(f *flight) (j inspection.Judgement, late <-chan struct{}) {
 	deadline := d.decideBy(f.job) // what the engine cannot finish by then would not be waited for
 	by := d.alarmAt(deadline)
 	defer by.stop()
-	answer := d.ask(f, deadline)
+	answer := d.startInspect(f, deadline)
 	select {
 	case <-answer:
-		if f.said.err != nil {
-			return inspection.ErrorJudgement(f.job, f.said.err, d.cfg.Node, time.Now()), nil
+		if f.engineReply.err != nil {
+			return inspection.ErrorJudgement(f.job, f.engineReply.err, d.cfg.Node, time.Now()), nil
 		}
-		return f.said.judgement, nil
+		return f.engineReply.judgement, nil
 	case <-by.c:
 		if f.job.Model == (inspection.ModelRef{}) { // it came before its model was there
 			return d.fallback(f.job, inspection.ReasonModelNotReady, "the recipe's model was not ready in time"), answer
@@ -49,7 +49,7 @@ func (d *Desk) judge(f *flight) (j inspection.Judgement, late <-chan struct{}) {
 }
 
 // refuse tells what is not to be judged at all.
-func (d *Desk) refuse(f *flight) (inspection.Judgement, bool) {
+func (d *Desk) refuse(f *inFlight) (inspection.Judgement, bool) {
 	frame := f.job.Frame
 	if frame.Attempt >= d.cfg.PoisonAttempts {
 		d.m.poison.Inc()
@@ -64,19 +64,19 @@ func (d *Desk) refuse(f *flight) (inspection.Judgement, bool) {
 	if f.invalid != nil {
 		return inspection.ErrorJudgement(f.job, f.invalid, d.cfg.Node, time.Now()), true
 	}
-	if !f.placed {
+	if !f.hasSlot {
 		return d.fallback(f.job, inspection.ReasonOverloaded, fmt.Sprintf("%d frames are in flight", d.cfg.InFlight)), true
 	}
 	return inspection.Judgement{}, false
 }
 
-// ask calls the engine in a goroutine of its own. What it returns is closed when the answer is there.
-func (d *Desk) ask(f *flight, deadline time.Time) <-chan struct{} {
+// startInspect calls the engine in a goroutine of its own. What it returns is closed when the answer is there.
+func (d *Desk) startInspect(f *inFlight, deadline time.Time) <-chan struct{} {
 	answered := make(chan struct{})
-	f.asked = answered
+	f.engineDone = answered
 	go func() {
 		defer close(answered)
-		f.said.err = inspection.Guard(func() (err error) {
+		f.engineReply.err = inspection.Guard(func() (err error) {
 			job := f.job
 			job.Deadline, job.Frame.Image.Data = deadline, f.image
 			if job.Recipe.Image.RefuseRepeated {
@@ -84,23 +84,23 @@ func (d *Desk) ask(f *flight, deadline time.Time) <-chan struct{} {
 					return err
 				}
 			}
-			f.said = d.inspect(job)
-			return f.said.err
+			f.engineReply = d.inspect(job)
+			return f.engineReply.err
 		})
-		d.logPanic(f, f.said.err)
+		d.logPanic(f, f.engineReply.err)
 	}()
 	return answered
 }
 
 // logPanic logs err with its stack if it is a recovered panic.
-func (d *Desk) logPanic(f *flight, err error) {
+func (d *Desk) logPanic(f *inFlight, err error) {
 	if stack := inspection.PanicStack(err); stack != "" {
 		d.log.Error("a frame caused a panic; please report it", "frame", f.job.Frame.Key.String(), "err", err, "stack", stack)
 	}
 }
 
-// inspect calls the engine and believes no PASS that no model spoke. The flight holds the image bytes until the answer
-// is there, for fly waits for late answers too.
+// inspect calls the engine and believes no PASS that no model spoke. The in-flight frame holds the image bytes until
+// the answer is there, for run waits for late answers too.
 func (d *Desk) inspect(job inspection.Job) reply {
 	j, err := d.engine.Inspect(d.judging, job)
 	switch {
@@ -124,7 +124,8 @@ func (d *Desk) rule(job inspection.Job, reason inspection.Reason, detail string)
 	return inspection.RuleJudgement(job, reason, detail, d.cfg.Node, time.Now())
 }
 
-// unrecordedAnswer is what leaves without a record: j, a fallback's or a rule's word, hardened by what is known already.
+// unrecordedAnswer is what leaves without a record: j, a fallback's or a rule's verdict, hardened by what is known
+// already.
 func unrecordedAnswer(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
 	key := job.Frame.Key
 	j.Verdict = inspection.MostCareful(append(known, j.Verdict)...)
@@ -147,9 +148,9 @@ func announcements(key inspection.FrameKey, as []inspection.Announcement, simula
 	return entries
 }
 
-// answerable is the effective verdict as a line may act on it: a person's word on the result may harden it, but a part is
-// not let through because somebody cleared its picture later.
-func answerable(rec inspection.Result) inspection.Effect {
+// effectForLine is the effective verdict as a line may act on it: a person's disposition of the result may harden it,
+// but a part is not let through because somebody cleared its picture later.
+func effectForLine(rec inspection.Result) inspection.Effect {
 	effect := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
 	if evidence := inspection.Effective(rec.Judgements, rec.Announced, nil); evidence.Verdict.MoreCareful(effect.Verdict) {
 		return evidence
@@ -157,8 +158,8 @@ func answerable(rec inspection.Result) inspection.Effect {
 	return effect
 }
 
-// deciding returns the judgement behind an effective verdict, and the first one where none says the same (an announcement
-// or a person decided).
+// deciding returns the judgement behind an effective verdict, and the first one where none says the same (an
+// announcement or a person decided).
 func deciding(js []inspection.Judgement, e inspection.Effect) inspection.Judgement {
 	for _, j := range js {
 		if j.Role != inspection.RoleShadow && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {

@@ -23,8 +23,8 @@ func TestALateDeliveryCanBeTheLast(t *testing.T) {
 					check(t, "answer", a, want)
 					want.Repeated = true
 				}
-				if told := b.store.result(t, job.Frame.Key).Announced; len(told) != 0 {
-					t.Errorf("recorded announcements %v, want none: all answers came from the record", told)
+				if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 0 {
+					t.Errorf("recorded announcements %v, want none: all answers came from the record", announced)
 				}
 			})
 		})
@@ -56,8 +56,8 @@ func TestTheSameWordsAreRecordedOnce(t *testing.T) {
 			check(t, "answer", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		}
 		time.Sleep(time.Minute) // virtual: the disk has all by then
-		if told := b.store.result(t, job.Frame.Key).Announced; len(told) != 1 {
-			t.Errorf("recorded %d announcements, want 1: %v", len(told), told)
+		if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 1 {
+			t.Errorf("recorded %d announcements, want 1: %v", len(announced), announced)
 		}
 	})
 }

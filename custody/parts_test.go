@@ -136,8 +136,8 @@ func TestLedgerForgetsTheOldest(t *testing.T) {
 		l.add(key(seq), say(inspection.Review))
 		l.take(key(seq))
 	}
-	if l.order.Len() != 0 || len(l.told) != 0 {
-		t.Errorf("ledger of 2 holds an order of %d and %d keys after all were taken", l.order.Len(), len(l.told))
+	if l.order.Len() != 0 || len(l.byKey) != 0 {
+		t.Errorf("ledger of 2 holds an order of %d and %d keys after all were taken", l.order.Len(), len(l.byKey))
 	}
 }
 

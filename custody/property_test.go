@@ -205,8 +205,8 @@ func (s *storm) compare(t *testing.T, store *memStore, frames uint64) {
 			t.Errorf("frame %d has %d primary judgements, want 1", seq, primaries)
 		}
 		effect := inspection.Effective(r.Judgements, r.Announced, nil)
-		if told := inspection.MostCareful(s.told[key]...); told.MoreCareful(effect.Verdict) {
-			t.Errorf("frame %d: effective verdict %s, but the line was told %s", seq, effect.Verdict, told)
+		if announced := inspection.MostCareful(s.told[key]...); announced.MoreCareful(effect.Verdict) {
+			t.Errorf("frame %d: effective verdict %s, but the line was told %s", seq, effect.Verdict, announced)
 		}
 		if effect.Verdict == inspection.Pass && !s.passed[key] {
 			t.Errorf("frame %d passes, and no model said so", seq)

@@ -13,8 +13,8 @@ type reserve struct {
 	samples [512]time.Duration
 	sorted  [512]time.Duration // scratch
 	n       int                // samples ever taken
-	often   time.Duration      // seven of ten writes take no longer
-	nearly  time.Duration      // 99 of 100
+	q70     time.Duration      // seven of ten writes take no longer
+	q99     time.Duration      // 99 of 100
 }
 
 const (
@@ -22,7 +22,7 @@ const (
 	early   = 8  // the first one: until then frames are held to what the configuration said
 )
 
-func newReserve(initial time.Duration) *reserve { return &reserve{often: initial, nearly: initial} }
+func newReserve(initial time.Duration) *reserve { return &reserve{q70: initial, q99: initial} }
 
 func (r *reserve) add(d time.Duration) {
 	r.mu.Lock()
@@ -34,19 +34,20 @@ func (r *reserve) add(d time.Duration) {
 	}
 	s := r.sorted[:copy(r.sorted[:], r.samples[:min(r.n, len(r.samples))])]
 	slices.Sort(s)
-	r.often, r.nearly = s[(len(s)*70-1)/100], s[(len(s)*99-1)/100]
+	r.q70, r.q99 = s[(len(s)*70-1)/100], s[(len(s)*99-1)/100]
 }
 
-// p70 is for work that is worth trying: three answers in ten would come too late if all came as late as it allows, and few do.
+// p70 is for work that is worth trying: three answers in ten would come too late if all came as late as it allows, and
+// few do.
 func (r *reserve) p70() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.often
+	return r.q70
 }
 
-// p99 is for what is put off of one's own accord, and must not be late for it.
+// p99 is the reserve for commits that we delay on purpose.
 func (r *reserve) p99() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.nearly
+	return r.q99
 }

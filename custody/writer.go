@@ -18,16 +18,16 @@ import (
 type write struct {
 	entries []inspection.Entry
 	since   time.Time
-	by      time.Time     // its commit must not be put off beyond this; zero: any time
-	putOff  time.Duration // how long it waited for others; the writer's
+	by      time.Time     // its commit must not be delayed beyond this; zero: any time
+	delayed time.Duration // how long it waited for others; the writer's
 	done    chan struct{}
 	err     error
 	took    time.Duration
 }
 
 // writer commits in groups that clock themselves: what arrives during one commit makes the next, which waits a little
-// where that makes it larger. It is the only caller of Store.Commit, so that writes reach the disk in the order of their
-// submission.
+// where that makes it larger. It is the only caller of Store.Commit, so that writes reach the disk in the order of
+// their submission.
 type writer struct {
 	store   Store
 	group   int // entries of one commit
@@ -40,8 +40,8 @@ type writer struct {
 
 	diskRefused atomic.Pointer[time.Time] // when the disk refused a commit; nil: one has succeeded since
 
-	queue chan *write
-	gone  chan struct{}
+	queue   chan *write
+	stopped chan struct{}
 
 	mu     sync.Mutex
 	closed bool
@@ -56,13 +56,13 @@ type writer struct {
 func newWriter(ctx context.Context, cfg Config, store Store, r *reserve, log *slog.Logger, m *metrics) *writer {
 	w := &writer{
 		store: store, group: cfg.CommitGroup, spacing: cfg.CommitSpacing, busy: cmp.Or(int64(cfg.Busy), math.MaxInt64), reserve: r, log: log, m: m,
-		queue: make(chan *write, cfg.CommitQueue), gone: make(chan struct{}),
+		queue: make(chan *write, cfg.CommitQueue), stopped: make(chan struct{}),
 	}
 	go w.loop(ctx)
 	return w
 }
 
-// submit hands entries over and does not wait; their commit may be put off until by. ErrOverloaded: the queue is full;
+// submit hands entries over and does not wait; their commit may be delayed until by. ErrOverloaded: the queue is full;
 // ErrClosed: the writer was closed.
 func (w *writer) submit(entries []inspection.Entry, by time.Time) (*write, error) {
 	wr := &write{entries: entries, since: time.Now(), by: by, done: make(chan struct{})}
@@ -97,11 +97,11 @@ func (w *writer) close() {
 		close(w.queue)
 	}
 	w.mu.Unlock()
-	<-w.gone
+	<-w.stopped
 }
 
 func (w *writer) loop(ctx context.Context) {
-	defer close(w.gone)
+	defer close(w.stopped)
 	var next *write
 	for {
 		if next == nil {
@@ -116,11 +116,11 @@ func (w *writer) loop(ctx context.Context) {
 	}
 }
 
-// gather takes what is queued, up to one group, and waits for more as long as that is worth it. A write that does not fit
-// comes back as next.
+// gather takes what is queued, up to one group, and waits for more as long as that is worth it. A write that does not
+// fit comes back as next.
 func (w *writer) gather(ctx context.Context, first *write) (batch []*write, next *write) {
 	size := 0
-	for wr := first; wr != nil; wr = w.another(ctx, batch) {
+	for wr := first; wr != nil; wr = w.nextWrite(ctx, batch) {
 		if size > 0 && size+len(wr.entries) > w.group {
 			return batch, wr
 		}
@@ -132,15 +132,15 @@ func (w *writer) gather(ctx context.Context, first *write) (batch []*write, next
 	return batch, nil
 }
 
-// another returns the next write for a batch, or nil when the batch is to be committed now.
-func (w *writer) another(ctx context.Context, batch []*write) *write {
+// nextWrite returns the next write for a batch, or nil when the batch is to be committed now.
+func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
 	select {
 	case wr := <-w.queue: // nil when it is closed
 		return wr
 	default:
 	}
-	// Those who wait are held up only for the sake of at least twice as many who are still to come, or while there is enough to do:
-	// where few frames are in flight, the camera sends no other before it has its answer.
+	// Those who wait are held up only for the sake of at least twice as many who are still to come, or while there is
+	// enough to do: where few frames are in flight, the camera sends no other before it has its answer.
 	wait := time.Until(w.began.Add(w.spacing))
 	for _, wr := range batch {
 		if !wr.by.IsZero() {
@@ -154,7 +154,7 @@ func (w *writer) another(ctx context.Context, batch []*write) *write {
 	defer func() {
 		timer.Stop()
 		for _, wr := range batch {
-			wr.putOff += min(wait, time.Since(from)) // a timer that rings late is the machine's doing, and will be late again
+			wr.delayed += min(wait, time.Since(from)) // a timer that rings late is the machine's doing, and will be late again
 		}
 	}()
 	select {
@@ -207,7 +207,7 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 func (w *writer) finish(wr *write) {
 	wr.took = time.Since(wr.since)
 	if wr.err == nil {
-		w.reserve.add(wr.took - wr.putOff) // a write that cannot wait is not put off
+		w.reserve.add(wr.took - wr.delayed) // a write that cannot wait is not delayed
 	}
 	close(wr.done)
 	switch {

@@ -9,8 +9,8 @@ import (
 // maxCameras bounds the counters of PASS images; beyond it they start anew.
 const maxCameras = 4096
 
-// keeper decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per camera.
-type keeper struct {
+// retention decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per camera.
+type retention struct {
 	simulated bool
 
 	mu   sync.Mutex
@@ -19,12 +19,12 @@ type keeper struct {
 
 type camera struct{ line, station, camera string }
 
-func newKeeper(simulated bool) *keeper {
-	return &keeper{simulated: simulated, pass: map[camera]int{}}
+func newRetention(simulated bool) *retention {
+	return &retention{simulated: simulated, pass: map[camera]int{}}
 }
 
 // image describes a frame's image as it is recorded, with the decision in its state: pending or shed.
-func (k *keeper) image(f *flight, effect inspection.Effect, reason inspection.Reason) inspection.ImageInfo {
+func (k *retention) image(f *inFlight, effect inspection.Effect, reason inspection.Reason) inspection.ImageInfo {
 	im := f.job.Frame.Image
 	info := inspection.ImageInfo{
 		Format: im.Format, PixelFormat: im.PixelFormat, Width: im.Width, Height: im.Height, Stride: im.Stride,
@@ -36,7 +36,7 @@ func (k *keeper) image(f *flight, effect inspection.Effect, reason inspection.Re
 	return info
 }
 
-func (k *keeper) keep(job inspection.Job, v inspection.Verdict, reason inspection.Reason) bool {
+func (k *retention) keep(job inspection.Job, v inspection.Verdict, reason inspection.Reason) bool {
 	switch {
 	case reason == inspection.ReasonPoison:
 		return true // what may have brought a node down must be there to be looked at

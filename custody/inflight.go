@@ -10,66 +10,67 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// flight is one frame in custody, from the moment that it was taken until it is recorded or given up. It belongs to the
-// desk; those who wait for it come and go.
-type flight struct {
-	job     inspection.Job // its frame without the image's bytes
-	image   *inspection.Buffer
-	xxh128  string          // of the image
-	size    int             // of the image, in bytes
-	invalid error           // what is wrong with the image, as far as that can be told without decoding
-	placed  bool            // it holds a place and its image bytes; without, it is recorded as OVERLOADED
-	done    chan struct{}   // closed when it ended; answer and err are valid then
-	asked   <-chan struct{} // closed when the engine has answered; nil: it was not asked
-	said    reply           // the engine's; valid when asked is closed
+// inFlight is one frame in custody, from the moment that it was taken until it is recorded or given up. It belongs to
+// the desk; those who wait for it come and go.
+type inFlight struct {
+	job         inspection.Job // its frame without the image's bytes
+	image       *inspection.Buffer
+	xxh128      string          // of the image
+	size        int             // of the image, in bytes
+	invalid     error           // what is wrong with the image, as far as that can be told without decoding
+	hasSlot     bool            // it holds a slot and its image bytes; without, it is recorded as OVERLOADED
+	done        chan struct{}   // closed when it ended; answer and err are valid then
+	engineDone  <-chan struct{} // closed when the engine has answered; nil: it was not asked
+	engineReply reply           // the engine's; valid when asked is closed
 
 	answer inspection.Answer
 	err    error // nothing is recorded
 
-	mu      sync.Mutex
-	verdict *inspection.Verdict       // decided, not yet recorded
-	told    []inspection.Announcement // left before the record; to be recorded
-	ended   bool
+	mu        sync.Mutex
+	verdict   *inspection.Verdict       // decided, not yet recorded
+	announced []inspection.Announcement // left before the record; to be recorded
+	ended     bool
 }
 
-func newFlight(job inspection.Job, xxh128 string, placed bool) *flight {
+func newInFlight(job inspection.Job, xxh128 string, hasSlot bool) *inFlight {
 	im := job.Frame.Image
-	f := &flight{job: job, xxh128: xxh128, size: im.Data.Len(), invalid: im.Validate(), placed: placed, done: make(chan struct{})}
+	f := &inFlight{job: job, xxh128: xxh128, size: im.Data.Len(), invalid: im.Validate(), hasSlot: hasSlot, done: make(chan struct{})}
 	f.job.Frame.Image.Data = nil
-	if placed {
+	if hasSlot {
 		f.image = im.Data.Ref()
 	}
 	return f
 }
 
-// tell notes what left for the line before the record. False: the flight has ended, look at its answer.
-func (f *flight) tell(a inspection.Announcement) bool {
+// announce notes what left for the line before the record. False: the in-flight frame has ended, look at its answer.
+func (f *inFlight) announce(a inspection.Announcement) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.ended {
 		return false
 	}
-	f.told = append(f.told, a)
+	f.announced = append(f.announced, a)
 	return true
 }
 
-// end returns what was told since the last call; when that is nothing, the flight has ended and nothing can be told to it.
-func (f *flight) end() (told []inspection.Announcement, ended bool) {
+// end returns what was announced since the last call; when that is nothing, the in-flight frame has ended and nothing
+// can be told to it.
+func (f *inFlight) end() (announced []inspection.Announcement, ended bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	told, f.told = f.told, nil
-	f.ended = len(told) == 0
-	return told, f.ended
+	announced, f.announced = f.announced, nil
+	f.ended = len(announced) == 0
+	return announced, f.ended
 }
 
-func (f *flight) decide(v inspection.Verdict) {
+func (f *inFlight) decide(v inspection.Verdict) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.verdict = &v
 }
 
 // known is the verdict that was decided and is not recorded yet, or nothing.
-func (f *flight) known() []inspection.Verdict {
+func (f *inFlight) known() []inspection.Verdict {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.verdict == nil {
@@ -79,7 +80,7 @@ func (f *flight) known() []inspection.Verdict {
 }
 
 // reason is why the frame is not recorded yet: it was not judged in time, or it was and the store is late.
-func (f *flight) reason() inspection.Reason {
+func (f *inFlight) reason() inspection.Reason {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.verdict == nil {
@@ -88,9 +89,9 @@ func (f *flight) reason() inspection.Reason {
 	return inspection.ReasonNotRecorded
 }
 
-// fly takes a flight from its start to its end.
-func (d *Desk) fly(f *flight) {
-	defer d.leave(f)
+// run takes an in-flight frame from its start to its end.
+func (d *Desk) run(f *inFlight) {
+	defer d.release(f)
 	err := inspection.Guard(func() error { d.process(f); return nil })
 	if err == nil {
 		return
@@ -101,18 +102,18 @@ func (d *Desk) fly(f *flight) {
 	default:
 		d.giveUp(f, err)
 	}
-	if f.asked != nil {
-		<-f.asked // the engine may still read the image that leave frees
+	if f.engineDone != nil {
+		<-f.engineDone // the engine may still read the image that leave frees
 	}
 }
 
 // process answers a frame from its record, or judges and records it.
-func (d *Desk) process(f *flight) {
+func (d *Desk) process(f *inFlight) {
 	key := f.job.Frame.Key
 	rec, err := d.store.Lookup(d.storing, key)
 	switch {
 	case err == nil:
-		d.recorded(f, rec)
+		d.answerFromRecord(f, rec)
 	case errors.Is(err, inspection.ErrNotFound):
 		d.judgeAndRecord(f, rec)
 	default:
@@ -121,46 +122,46 @@ func (d *Desk) process(f *flight) {
 	}
 }
 
-// leave frees the flight's place and bytes.
-func (d *Desk) leave(f *flight) {
+// release frees the in-flight frame's slot and bytes.
+func (d *Desk) release(f *inFlight) {
 	f.image.Release()
-	if !f.placed {
+	if !f.hasSlot {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.places--
+	d.slots--
 }
 
-// close ends a flight for those who wait for it. A frame that arrives from here on finds the record.
-func (d *Desk) close(f *flight) {
+// close ends an in-flight frame for those who wait for it. A frame that arrives from here on finds the record.
+func (d *Desk) close(f *inFlight) {
 	d.mu.Lock()
-	delete(d.flights, f.job.Frame.Key)
-	d.m.inFlight.Set(float64(len(d.flights)))
+	delete(d.frames, f.job.Frame.Key)
+	d.m.inFlight.Set(float64(len(d.frames)))
 	d.mu.Unlock()
 	close(f.done)
 }
 
-// judgeAndRecord is the way of a frame that is seen for the first time. rec holds what was announced or said of its key
+// judgeAndRecord handles a frame that is seen for the first time. rec holds what was announced or said of its key
 // before it came.
-func (d *Desk) judgeAndRecord(f *flight, rec inspection.Result) {
+func (d *Desk) judgeAndRecord(f *inFlight, rec inspection.Result) {
 	j, late := d.judge(f)
 	f.decide(j.Verdict)
 
-	told := d.told.take(f.job.Frame.Key)
+	announced := d.announced.take(f.job.Frame.Key)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
-	rec.Announced = append(slices.Clone(rec.Announced), told...)
-	effect := answerable(rec)
+	rec.Announced = append(slices.Clone(rec.Announced), announced...)
+	effect := effectForLine(rec)
 	frame := &f.job.Frame
-	info := d.keeper.image(f, effect, j.Reason)
+	info := d.retention.image(f, effect, j.Reason)
 	received := d.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 	entries := []inspection.Entry{{
 		Key: frame.Key, Frame: frame, Received: received, Image: info, Judgement: &j, Simulated: frame.Simulated,
 		Part: f.job.Recipe.PartSpec(),
 	}}
-	took, err := d.writer.commit(append(entries, announcements(frame.Key, told, frame.Simulated)...), d.commitBy(f.job))
+	took, err := d.writer.commit(append(entries, announcements(frame.Key, announced, frame.Simulated)...), d.commitBy(f.job))
 	if err != nil {
-		d.remember(frame.Key, told...)
+		d.remember(frame.Key, announced...)
 		d.giveUp(f, err)
 		d.lateAnswer(f, late, false)
 		return
@@ -177,9 +178,9 @@ func (d *Desk) judgeAndRecord(f *flight, rec inspection.Result) {
 	d.lateAnswer(f, late, true)
 }
 
-// recorded is the way of a frame that is recorded already: the same picture is answered from the record, another one is a
-// conflict. A record that knows of no picture is answered from too.
-func (d *Desk) recorded(f *flight, rec inspection.Result) {
+// answerFromRecord handles a frame that is recorded already: the same picture is answered from the record, another one
+// is a conflict. A record that knows of no picture is answered from too.
+func (d *Desk) answerFromRecord(f *inFlight, rec inspection.Result) {
 	known := rec.Image.XXH128
 	if known == "" || known == f.xxh128 {
 		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && known != "" && f.image != nil {
@@ -196,7 +197,7 @@ func (d *Desk) recorded(f *flight, rec inspection.Result) {
 }
 
 // conflict records that the same key came with another picture, once for each other picture.
-func (d *Desk) conflict(f *flight, rec inspection.Result, detail string) {
+func (d *Desk) conflict(f *inFlight, rec inspection.Result, detail string) {
 	d.m.conflicts.Inc()
 	j := d.rule(f.job, inspection.ReasonConflict, detail)
 	j.Role = inspection.RoleDuplicate
@@ -218,23 +219,23 @@ func (d *Desk) conflict(f *flight, rec inspection.Result, detail string) {
 	d.conclude(f, rec, false)
 }
 
-// conclude ends a recorded flight. What was told meanwhile is recorded first: an answer that says recorded=true means
-// everything that the line was told.
-func (d *Desk) conclude(f *flight, rec inspection.Result, repeated bool) {
+// conclude ends a recorded in-flight frame. What was announced meanwhile is recorded first: an answer that says
+// recorded=true means everything that the line was told.
+func (d *Desk) conclude(f *inFlight, rec inspection.Result, repeated bool) {
 	key := f.job.Frame.Key
 	recorded := true
-	told, ended := d.told.take(key), false
+	announced, ended := d.announced.take(key), false
 	for !ended {
-		if told = news(told, rec.Announced); len(told) > 0 {
-			rec.Announced = append(slices.Clone(rec.Announced), told...)
-			if _, err := d.writer.commit(announcements(key, told, f.job.Frame.Simulated), d.commitBy(f.job)); err != nil {
-				d.remember(key, told...)
+		if announced = notYetRecorded(announced, rec.Announced); len(announced) > 0 {
+			rec.Announced = append(slices.Clone(rec.Announced), announced...)
+			if _, err := d.writer.commit(announcements(key, announced, f.job.Frame.Simulated), d.commitBy(f.job)); err != nil {
+				d.remember(key, announced...)
 				recorded = false
 			}
 		}
-		told, ended = f.end()
+		announced, ended = f.end()
 	}
-	effect := answerable(rec)
+	effect := effectForLine(rec)
 	f.answer = inspection.Answer{
 		ID: key.ID(), Key: key, Verdict: effect.Verdict, Effect: effect, Judgement: deciding(rec.Judgements, effect),
 		Recorded: recorded, Repeated: repeated,
@@ -242,9 +243,10 @@ func (d *Desk) conclude(f *flight, rec inspection.Result, repeated bool) {
 	d.close(f)
 }
 
-// news is what was told and the record does not say yet. A frame that is sent again may be answered in the same words.
-func news(told, recorded []inspection.Announcement) (fresh []inspection.Announcement) {
-	for _, a := range told {
+// notYetRecorded is what was announced and the record does not say yet. A frame that is sent again may be answered in
+// the same words.
+func notYetRecorded(announced, recorded []inspection.Announcement) (fresh []inspection.Announcement) {
+	for _, a := range announced {
 		again := func(b inspection.Announcement) bool {
 			return a.Verdict == b.Verdict && a.Source == b.Source && a.Reason == b.Reason
 		}
@@ -255,28 +257,28 @@ func news(told, recorded []inspection.Announcement) (fresh []inspection.Announce
 	return fresh
 }
 
-// giveUp ends a flight of which nothing is recorded. The camera has the frame and sends it again.
-func (d *Desk) giveUp(f *flight, err error) {
+// giveUp ends an in-flight frame of which nothing is recorded. The camera has the frame and sends it again.
+func (d *Desk) giveUp(f *inFlight, err error) {
 	d.logPanic(f, err)
 	f.err = err
 	for {
-		told, ended := f.end()
+		announced, ended := f.end()
 		if ended {
 			break
 		}
-		d.remember(f.job.Frame.Key, told...)
+		d.remember(f.job.Frame.Key, announced...)
 	}
 	d.m.count(d.fallback(f.job, inspection.ReasonNotRecorded, ""), f.job.Frame.Simulated)
 	d.close(f)
 }
 
 // lateAnswer waits for the engine's answer to a frame that was answered without it, and appends it as evidence.
-func (d *Desk) lateAnswer(f *flight, late <-chan struct{}, recorded bool) {
+func (d *Desk) lateAnswer(f *inFlight, late <-chan struct{}, recorded bool) {
 	if late == nil {
 		return
 	}
 	<-late
-	r := &f.said
+	r := &f.engineReply
 	if r.err != nil {
 		d.m.late.WithLabelValues("error").Inc()
 		return
