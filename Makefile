@@ -84,6 +84,11 @@ bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time,
 bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoML (BENCH_PEERS=mosec, BENCH_QUICK=1), 6 minutes
 	@scripts/bench-peers.sh
 
+.PHONY: chaos
+chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 9 minutes
+	@scripts/setup.sh chaos
+	@scripts/chaos.sh
+
 .PHONY: eval
 eval: setup ## Measure the models through a node: a table for each of three tasks (INSPECTION_DATA=DIR, EVAL_ONLY=detect)
 	@scripts/eval.sh

@@ -12,9 +12,10 @@ if [ "${1:-}" = tests ] && ! command -v chromium chromium-browser google-chrome 
   debian_packages+=(chromium)
 fi
 # Tests and the cluster demo (`setup.sh postgres`) start private servers from PostgreSQL's programs.
-if [[ "${1:-}" =~ ^(tests|postgres)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
+if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
   debian_packages+=(postgresql)
 fi
+if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 
 # SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
 onnxruntime_x64=f19a4da48c4c65e0cdccff82354482f657fa91a3455b66174195b94ca55b0e6f

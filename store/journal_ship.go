@@ -206,6 +206,9 @@ func (j *Journal) prepare(ctx context.Context, b batch) ([]item, error) {
 	for _, r := range b.records {
 		for _, e := range r.Entries {
 			e.At = clock.carry(e.At, r.Epoch)
+			if omitted("bounds") { // the last to reach the database is the last
+				e.At = clock.place(inspection.Capture{Received: time.Now()})
+			}
 			entries = append(entries, e)
 		}
 	}

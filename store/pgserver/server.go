@@ -42,15 +42,31 @@ rm -rf "$1"`
 
 // Start creates a server in a temporary directory and waits until it answers. Each setting is name=value, as in
 // postgresql.conf. Called by root, the server runs as the user postgres, or nobody.
-func Start(ctx context.Context, settings ...string) (_ *Server, err error) {
+func Start(ctx context.Context, settings ...string) (*Server, error) {
 	s := &Server{password: rand.Text(), settings: settings}
+	return s.start(ctx, nil)
+}
+
+// StartReplica starts an asynchronous streaming replica with the same password and settings. Close it too.
+func (s *Server) StartReplica(ctx context.Context) (*Server, error) {
+	replica := &Server{password: s.password, settings: s.settings}
+	return replica.start(ctx, s)
+}
+
+// Promote makes a replica a primary, and waits for that for up to a minute. It fails on a primary.
+func (s *Server) Promote(ctx context.Context) error {
+	return s.Exec(ctx, "postgres", "DO $$ BEGIN ASSERT pg_promote(), 'the replica was not promoted in time'; END $$")
+}
+
+// start copies the data of primary, or with nil begins without any.
+func (s *Server) start(ctx context.Context, primary *Server) (_ *Server, err error) {
 	if s.bin, err = findPrograms(); err != nil {
 		return nil, err
 	}
 	if s.dir, err = os.MkdirTemp("", "assay-postgres-"); err != nil {
 		return nil, fmt.Errorf("start PostgreSQL: %w", err)
 	}
-	if err = s.create(ctx); err == nil {
+	if err = s.create(ctx, primary); err == nil {
 		err = s.Restart(ctx)
 	}
 	if err != nil {
@@ -70,7 +86,7 @@ func findPrograms() (string, error) {
 	return filepath.Dir(path), nil
 }
 
-func (s *Server) create(ctx context.Context) (err error) {
+func (s *Server) create(ctx context.Context, primary *Server) (err error) {
 	if err := os.WriteFile(s.PasswordFile(), []byte(s.password+"\n"), 0o600); err != nil {
 		return err
 	}
@@ -92,10 +108,13 @@ func (s *Server) create(ctx context.Context) (err error) {
 	if s.port, err = freePort(); err != nil {
 		return err
 	}
-	out, err := s.Command(ctx, "initdb", "-D", s.DataDir(), "-U", "assay", "--pwfile", s.PasswordFile(),
-		"--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync").CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("initdb: %w: check that all users may enter %s\n%s", err, os.TempDir(), out)
+	cmd := s.Command(ctx, "initdb", "-D", s.DataDir(), "-U", "assay", "--pwfile", s.PasswordFile(),
+		"--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync")
+	if primary != nil {
+		cmd = primary.Command(ctx, "pg_basebackup", "-D", s.DataDir(), "--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: check that all users may enter %s\n%s", filepath.Base(cmd.Path), err, os.TempDir(), out)
 	}
 	return nil
 }

@@ -1,0 +1,128 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	protobuf "google.golang.org/protobuf/proto"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// mes follows the changes of parts as docs/mes.md says.
+type mes struct {
+	mu    sync.Mutex
+	parts map[string]*assayv1.Part // by id, the highest revision
+}
+
+// reply is an HTTP response. Its status is 0 where none came, and the body then says why.
+type reply struct {
+	status int
+	date   string
+	body   []byte
+}
+
+func (n *node) get(path string, timeout time.Duration) reply {
+	ctx, cancel := context.WithTimeout(n.plant.ctx, timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.addr(httpPort)+path, nil)
+	n.plant.must(err)
+	response, err := n.plant.client.Do(request)
+	if err != nil {
+		return reply{body: []byte(err.Error())}
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		return reply{body: []byte(err.Error())}
+	}
+	return reply{response.StatusCode, response.Header.Get("Date"), body}
+}
+
+func (r reply) decode(into protobuf.Message) error {
+	if r.status != http.StatusOK && r.status != http.StatusConflict {
+		return fmt.Errorf("status %d: %s", r.status, r.body)
+	}
+	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(r.body, into)
+}
+
+// ask puts a question to a node's interlock, and reports whether it said yes or no.
+func (n *node) ask(q *question) bool {
+	r := n.get("/v1/interlock?line="+lineName+"&station="+q.part.station.name+"&serial="+q.part.serial, 5*time.Second)
+	a := &assayv1.MayPassResponse{}
+	switch r.status {
+	case 0:
+		return false
+	case http.StatusServiceUnavailable:
+		a.Why = string(r.body)
+	default:
+		if err := r.decode(a); err != nil {
+			n.plant.must(fmt.Errorf("the interlock of node %s: %w", n.name, err))
+		}
+	}
+	a.Yes = r.status == http.StatusOK
+	n.plant.ledger.answered(q, a, time.Now())
+	return r.status != http.StatusServiceUnavailable
+}
+
+func (n *node) keepAsking(every time.Duration, pick func() *question) {
+	for ctx := n.plant.ctx; pause(ctx, every); {
+		if q := pick(); q != nil && !n.ask(q) {
+			pause(ctx, 50*time.Millisecond)
+		}
+	}
+}
+
+var continueWith = regexp.MustCompile(`continue with cursor \\"([^\\]+)`)
+
+// follow keeps one cursor, and takes it to the next node whenever one fails.
+func (p *plant) follow() {
+	for cursor, at := "0", victim; pause(p.ctx, 50*time.Millisecond); {
+		r := p.nodes[at].get("/v1/parts?wait=1s&page_size=1000&after="+url.QueryEscape(cursor), 3*time.Second)
+		var changes assayv1.WatchPartsResponse
+		if m := continueWith.FindSubmatch(r.body); m != nil && r.status == http.StatusBadRequest {
+			p.log.Info("the MES goes back", "from", cursor, "to", string(m[1]))
+			cursor = string(m[1])
+			continue
+		} else if r.decode(&changes) != nil {
+			at = (at + 1) % len(p.nodes)
+			continue
+		}
+		cursor = changes.GetCursor()
+		p.mes.mu.Lock()
+		for _, part := range changes.GetParts() {
+			if part.GetRevision() > p.mes.parts[part.GetId()].GetRevision() {
+				p.mes.parts[part.GetId()] = part
+			}
+		}
+		p.mes.mu.Unlock()
+	}
+}
+
+// audit lists the whole database through node a.
+func (p *plant) audit() Row {
+	var results []*assayv1.Result
+	var parts []*assayv1.Part
+	for cursor, more := "", true; more; more = cursor != "" {
+		var page assayv1.ListResultsResponse
+		p.must(p.a.get("/v1/results?page_size=1000&cursor="+url.QueryEscape(cursor), patience).decode(&page))
+		results, cursor = append(results, page.GetResults()...), page.GetNextCursor()
+	}
+	for cursor, more := "", true; more; more = cursor != "" {
+		var page assayv1.ListPartsResponse
+		p.must(p.a.get("/v1/parts?page_size=1000&cursor="+url.QueryEscape(cursor), patience).decode(&page))
+		parts, cursor = append(parts, page.GetParts()...), page.GetNextCursor()
+	}
+	p.mes.mu.Lock()
+	followed := maps.Clone(p.mes.parts)
+	p.mes.mu.Unlock()
+	return p.ledger.audit(results, parts, followed)
+}

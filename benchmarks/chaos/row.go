@@ -1,0 +1,76 @@
+package chaos
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+const (
+	yesWithin   = 10 * time.Second // the bar for a good part that is measured after a fault
+	maxNotes    = 8
+	clockFormat = "15:04:05.000"
+	rowFormat   = "%-20v %6v %4v %9v %5v %5v %9v %9v %11v %7v %10v %9v %10v  %v"
+)
+
+// Row is the result of a scenario. benchmarks/README.md explains the columns.
+type Row struct {
+	Scenario string
+	Control  bool // a part of the rule was left out, so a false yes is required
+
+	Frames, Lost, LostWithDisk, Twice, Split int
+	Questions, FalseYes, Missed              int
+	Fallbacks, Remeasured                    int
+	Timed                                    int // good parts whose yes was timed
+	SlowestYes, SlowestOther                 time.Duration
+
+	Error string   // why the scenario could not be played to its end
+	Notes []string // the first violations
+}
+
+func (r *Row) notef(format string, args ...any) {
+	if len(r.Notes) < maxNotes {
+		r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+	}
+}
+
+// Failure says which bar was missed. It is empty where all are met.
+func (r Row) Failure() string {
+	switch {
+	case r.Error != "":
+		return r.Error
+	case r.Control && r.FalseYes == 0:
+		return "no false yes was found without this part of the rule"
+	case r.Control:
+		return ""
+	case r.FalseYes > 0:
+		return "a defective part passed"
+	case r.Lost+r.Twice > 0:
+		return "frames were lost or recorded twice"
+	case r.Missed > 0:
+		return "the MES missed changes"
+	case r.SlowestYes > yesWithin || r.Timed == 0:
+		return fmt.Sprintf("good parts got no yes within %v", yesWithin)
+	}
+	return ""
+}
+
+// Header is the line above the rows.
+func Header() string {
+	return fmt.Sprintf(rowFormat, "scenario", "frames", "lost", "with disk", "twice", "split", "questions", "false yes",
+		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "result")
+}
+
+// String is a line of the table, followed by the notes of a failure.
+func (r Row) String() string {
+	result := "ok"
+	if failure := r.Failure(); failure != "" {
+		result = strings.Join(append([]string{"FAILED: " + failure}, r.Notes...), "\n    ")
+	}
+	if r.Control || r.Error != "" { // there was no audit
+		return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, "-", "-", "-", "-", r.Questions, r.FalseYes, "-", "-", "-", "-", "-", result)
+	}
+	seconds := func(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+	return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, r.Lost, r.LostWithDisk, r.Twice, r.Split, r.Questions, r.FalseYes,
+		seconds(r.SlowestYes), seconds(r.SlowestOther), r.Missed, r.Fallbacks, r.Remeasured, result)
+}

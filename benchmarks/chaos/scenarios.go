@@ -1,0 +1,293 @@
+package chaos
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"time"
+)
+
+type scenario struct {
+	name    string
+	prepare func(*plant) // before the nodes start; may be nil
+	play    func(*plant) // while the line runs
+	omit    string       // the part of the interlock's rule that the nodes leave out
+}
+
+var scenarios = []scenario{
+	{name: "kill", play: kill},
+	{name: "kill-unshipped", play: killUnshipped},
+	{name: "stop", play: freeze},
+	{name: "cut-database", play: cutDatabase},
+	{name: "cut-nodes", play: cutNodes},
+	{name: "cut-one-way", play: cutOneWay},
+	{name: "cut-cameras", play: cutCameras},
+	{name: "disk-full", prepare: smallDisk, play: diskFull},
+	{name: "disk-lost", play: diskLost},
+	{name: "disk-lost-unshipped", play: diskLostUnshipped},
+	{name: "disk-restored", play: diskRestored},
+	{name: "clocks", prepare: wrongClocks, play: clocks},
+	{name: "db-kill", play: databaseKilled},
+	{name: "db-away", play: databaseAway},
+	{name: "db-failover", prepare: addReplica, play: failover},
+	{name: "db-failover-cut", prepare: addReplica, play: failoverCut},
+	{name: "db-restore", play: databaseRestored},
+	{name: "power", play: powerCut},
+
+	{name: "without-lease", omit: "lease", play: cutDatabase},
+	{name: "without-registration", omit: "registration", play: cutCameras},
+	{name: "without-marks", omit: "marks", play: killUnshipped},
+	{name: "without-generation", omit: "generation", prepare: addReplica, play: failoverCut},
+	{name: "without-age", omit: "age", play: kill},
+	{name: "without-bounds", omit: "bounds", play: killUnshipped},
+}
+
+// Scenarios returns the names of all scenarios.
+func Scenarios() (names []string) {
+	for _, s := range scenarios {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+func kill(p *plant) {
+	p.b.kill()
+	p.expectYes(4)
+	p.b.launch()
+	p.expectYes(3)
+}
+
+// killUnshipped takes away a node whose journal alone knows of defects. Its machine falls silent.
+func killUnshipped(p *plant) {
+	p.cut(p.b.host, p.db)
+	p.expectOthers(5)
+	p.cut(p.b.host, clients, p.a.host, p.c.host)
+	p.b.kill()
+	p.expectYes(4)
+	p.heal()
+	p.b.launch()
+	p.expectYes(3)
+}
+
+func freeze(p *plant) {
+	p.b.signal(syscall.SIGSTOP)
+	p.ledger.time(everyStation)
+	p.wait(5)
+	p.b.signal(syscall.SIGCONT)
+	p.expectYes(3)
+}
+
+func cutDatabase(p *plant) {
+	p.cut(p.b.host, p.db)
+	p.expectOthers(8)
+	p.heal()
+	p.expectYes(3)
+}
+
+func cutNodes(p *plant) {
+	p.cut(p.b.host, p.a.host, p.c.host)
+	p.cut(p.a.host, p.c.host)
+	p.expectYes(7)
+	p.heal()
+	p.expectYes(3)
+}
+
+func cutOneWay(p *plant) {
+	p.drop(p.db, p.b.host) // b's last write arrives, and b does not learn so
+	p.drop(p.a.host, p.b.host)
+	p.expectOthers(5)
+	p.heal()
+	p.expectYes(2)
+	p.drop(p.b.host, p.db, p.c.host)
+	p.expectOthers(5)
+	p.heal()
+	p.expectYes(2)
+	p.drop(p.b.host, clients) // b records frames that the cameras send elsewhere too
+	p.expectYes(3)
+}
+
+// cutCameras leaves the cameras of node a only a node that cannot register them.
+func cutCameras(p *plant) {
+	p.cut(p.b.host, p.db)
+	p.wait(2)
+	p.moveCameras()
+	p.heal()
+	p.expectYes(3)
+}
+
+// moveCameras drives the cameras of node a to node b. Node a keeps its lease.
+func (p *plant) moveCameras() {
+	before := p.line.connects()
+	p.cut(p.a.host, clients)
+	p.await("cameras to leave node a", func() bool { return p.line.connects() > before })
+	p.wait(4)
+}
+
+func smallDisk(p *plant) {
+	p.must(os.Mkdir(p.b.dataDir(), 0o700))
+	p.command("mount", "-t", "tmpfs", "-o", "size=128m,mode=700", "disk", p.b.dataDir())
+}
+
+func diskFull(p *plant) {
+	p.ledger.time(everyStation)
+	p.await("cameras to leave the full disk", func() bool {
+		p.b.fillDisk()
+		return p.line.connects() > uint64(len(p.line.streams))
+	})
+	p.expectYes(4)
+	p.must(os.Remove(p.b.filler()))
+	p.expectYes(3)
+}
+
+func diskLost(p *plant) {
+	p.b.kill()
+	p.must(os.RemoveAll(p.b.dataDir()))
+	p.b.launch()
+	p.expectYes(5)
+}
+
+// diskLostUnshipped is the known limit: frames are lost, and none of their parts may pass.
+func diskLostUnshipped(p *plant) {
+	away := time.Now()
+	p.killDatabase()
+	p.wait(6)
+	p.b.kill()
+	p.must(os.RemoveAll(p.b.dataDir()))
+	p.wait(0.5)
+	p.ledger.diskLost(victim, away)
+	p.startDatabase()
+	p.b.launch()
+	p.expectYes(5)
+}
+
+func diskRestored(p *plant) {
+	p.b.signal(syscall.SIGSTOP) // a snapshot of one moment
+	p.command("cp", "-a", p.b.dataDir(), p.b.path("-backup"))
+	p.b.signal(syscall.SIGCONT)
+	p.expectYes(4)
+	p.b.kill()
+	p.command("cp", "-aT", p.b.path("-backup"), p.b.dataDir()) // in place: the files keep their identity
+	p.b.launch()
+	p.expectYes(5)
+}
+
+func wrongClocks(p *plant) {
+	p.b.setClock(time.Hour)
+	p.c.setClock(-time.Hour)
+}
+
+// clocks steps the clock of a running node, and sets the others right while they are off with unshipped frames.
+func clocks(p *plant) {
+	p.a.setClock(-time.Hour)
+	p.a.awaitReady()
+	p.expectYes(2)
+	p.cut(p.db, p.b.host, p.c.host)
+	p.wait(4)
+	p.b.kill()
+	p.c.kill()
+	p.heal()
+	p.expectYes(3)
+	for _, n := range p.nodes {
+		n.setClock(0)
+	}
+	p.b.start()
+	p.c.start()
+	p.expectYes(3)
+}
+
+func (p *plant) killDatabase() {
+	p.log.Info("FAULT: the database is killed")
+	p.must(p.primary.Kill())
+}
+
+func (p *plant) startDatabase() {
+	p.must(p.primary.Restart(p.ctx))
+	p.log.Info("the database is back")
+}
+
+func databaseKilled(p *plant) {
+	for _, seconds := range []float64{0, 3} { // within the lease, and beyond it
+		p.killDatabase()
+		p.wait(seconds)
+		p.startDatabase()
+		p.expectYes(3)
+	}
+}
+
+func databaseAway(p *plant) {
+	p.cut(p.db, p.a.host, p.b.host, p.c.host)
+	p.wait(60)
+	p.heal()
+	p.expectYes(3)
+}
+
+func addReplica(p *plant) {
+	var err error
+	p.replica, err = p.primary.StartReplica(p.ctx)
+	p.must(err)
+	p.url = strings.Replace(p.url, p.primary.Addr(), p.primary.Addr()+","+p.replica.Addr(), 1)
+}
+
+func (p *plant) promote() {
+	p.killDatabase()
+	p.must(p.replica.Promote(p.ctx))
+	p.log.Info("the replica is promoted")
+}
+
+func (p *plant) awaitLostCommits() {
+	p.await("a node to notice lost commits", func() bool { return p.logged("lost commits") })
+}
+
+// failover promotes a replica that lacks the last second. The primary's machine stays silent.
+func failover(p *plant) {
+	p.cut(p.db, databaseHost("replica", p.replica))
+	p.wait(1)
+	p.cut(p.db, p.a.host, p.b.host, p.c.host)
+	p.promote()
+	p.expectYes(5)
+	p.awaitLostCommits()
+}
+
+// failoverCut promotes a replica that does not know that cameras moved to node b, and that node b cannot reach.
+func failoverCut(p *plant) {
+	p.cut(databaseHost("replica", p.replica), p.db, p.b.host)
+	p.moveCameras()
+	p.promote()
+	p.awaitLostCommits()
+	p.wait(6)
+	p.heal()
+	p.expectYes(3)
+}
+
+func databaseRestored(p *plant) {
+	backup := p.primary.DataDir() + "-backup"
+	p.run(p.primary.Command(p.ctx, "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync"))
+	p.expectYes(8)
+	p.killDatabase()
+	p.must(os.RemoveAll(p.primary.DataDir()))
+	p.must(os.Rename(backup, p.primary.DataDir()))
+	p.startDatabase()
+	p.expectYes(4)
+	p.awaitLostCommits()
+}
+
+// powerCut ends cameras, nodes and database. Node b has unshipped frames, and stays off until the line runs again.
+func powerCut(p *plant) {
+	p.cut(p.b.host, p.db)
+	p.wait(4)
+	for _, n := range p.nodes {
+		n.kill()
+	}
+	p.killDatabase()
+	p.stopLine(0)
+	p.heal()
+	p.a.launch()
+	p.c.launch()
+	p.wait(1)
+	p.startDatabase()
+	p.ledger.time(everyStation)
+	p.startLine()
+	p.expectYes(7)
+	p.b.launch()
+	p.expectYes(3)
+}
