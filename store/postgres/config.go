@@ -83,7 +83,7 @@ func (c Config) parse() (*pgx.ConnConfig, error) {
 	}
 	// A standby lags, and an interlock must not answer from an old state.
 	cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	cfg.AfterConnect = checkSession
+	cfg.AfterConnect, cfg.DialFunc = checkSession, dial
 	return cfg, nil
 }
 

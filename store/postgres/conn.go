@@ -178,7 +178,7 @@ func (c *Conn) send(ctx context.Context, requests []*request) error {
 		if err != nil {
 			return err
 		}
-		if c.pg, err = pgx.ConnectConfig(ctx, cfg); err != nil {
+		if c.pg, err = connect(ctx, cfg); err != nil {
 			return err
 		}
 	}
