@@ -15,6 +15,8 @@ import (
 const (
 	// shipBytes bounds a transaction of the shipper, for which all nodes wait: some 200 frames.
 	shipBytes = 256 << 10
+	// A transaction that takes longer than shipTime halves the next one, down to 1/2^maxHalvings of shipBytes.
+	shipTime, maxHalvings = 400 * time.Millisecond, 5
 	// maintainEvery is how often the journal is trimmed. An idle one also gets an empty record then, so that a disk
 	// that is put back from a snapshot is always behind the database.
 	maintainEvery = 10 * time.Second
@@ -93,7 +95,7 @@ func (j *Journal) shipSome(ctx context.Context) error {
 	j.mu.Lock()
 	from, last, began := j.shipped, j.last, time.Now()
 	j.mu.Unlock()
-	stored, err := j.file.read(ctx, from, last, shipBytes)
+	stored, err := j.file.read(ctx, from, last, j.batch.bytes())
 	if err != nil {
 		return fmt.Errorf("read the journal: %w", err)
 	}
@@ -108,12 +110,28 @@ func (j *Journal) shipSome(ctx context.Context) error {
 	if err = j.shipBatch(ctx, b); refusedForGood(err) {
 		err = j.shipOneByOne(ctx, b)
 	}
+	j.batch.adapt(time.Since(began))
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.shipped >= last && began.After(j.caughtUp) {
 		j.caughtUp = began
 	}
 	return err
+}
+
+// batchSize fits the shipper's transactions to the database's speed. On a slow one full batches would time out for
+// ever, and keep the write lock from the other nodes meanwhile.
+type batchSize struct{ halvings int }
+
+func (b *batchSize) bytes() int { return shipBytes >> b.halvings }
+
+func (b *batchSize) adapt(took time.Duration) {
+	if took < shipTime/2 {
+		b.halvings = max(b.halvings-1, 0)
+	}
+	for ; took > shipTime && b.halvings < maxHalvings; took /= 2 {
+		b.halvings++
+	}
 }
 
 func refusedForGood(err error) bool {
