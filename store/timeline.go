@@ -25,15 +25,18 @@ type timeline struct{ atomic.Pointer[clockSync] }
 type clockSync struct {
 	local  time.Time
 	at     inspection.Instant
-	slack  time.Duration // at may be off by this much; 0 where the timeline is this process's own
-	wall   time.Time     // by a shared database's clock
-	epochs []epoch       // the newest first
+	slack  time.Duration      // at may be off by this much; 0 where the timeline is this process's own
+	wall   time.Time          // by a shared database's clock
+	epochs []epoch            // the newest first
+	first  inspection.Instant // since when this process watches a shared database's clock
 }
 
 // epoch begins where no monotonic clock connects the timeline with its past, as after a restart.
 type epoch struct {
 	start inspection.Instant
 	gap   time.Duration // by which the timeline jumped to start. A wall clock said so: any other time may have passed.
+	// bridged: this process ran through it, and its monotonic clock agrees with the jump.
+	bridged bool
 }
 
 func (c *clockSync) instant(t time.Time) inspection.Instant { return c.at.Add(t.Sub(c.local)) }
@@ -110,7 +113,7 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 		gap := min(max(wall.Sub(lastWall), time.Microsecond), maxEpochGap)
 		sync.at = last.Add(gap)
 		sync.epochs, err = readEpochs(ctx, q)
-		sync.epochs = slices.Insert(sync.epochs, 0, epoch{sync.at, gap})
+		sync.epochs = slices.Insert(sync.epochs, 0, epoch{start: sync.at, gap: gap})
 		return err
 	})
 	if err != nil {

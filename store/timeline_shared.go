@@ -71,6 +71,7 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 			return serverRow{}, fmt.Errorf("follow a step of the database's clock: %w", err)
 		}
 	}
+	c.bridge(known)
 	if known != nil { // an earlier look with a quicker round trip may still be the better one
 		if at, slack := known.instant(c.local), known.slackAt(c.local); slack < c.slack && at.Sub(c.at).Abs() <= slack+c.slack {
 			c.at, c.slack, c.wall = at, slack, c.wall.Add(at.Sub(c.at))
@@ -99,6 +100,20 @@ func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *
 		return 0, &epoch{start: c.at, gap: step + slack}
 	}
 	return 0, nil
+}
+
+// bridge marks the new epochs over which this process saw no step. A node that starts at the end of an outage begins
+// one, and that must not put in doubt the order of all that the other nodes journaled meanwhile.
+func (c *clockSync) bridge(known *clockSync) {
+	if c.first = c.at; known == nil {
+		return
+	}
+	c.first = known.first
+	steady := c.at.Sub(known.instant(c.local)).Abs() <= known.slackAt(c.local)+c.slack+stepTolerance
+	for i, e := range c.epochs {
+		e.bridged = true
+		c.epochs[i].bridged = slices.Contains(known.epochs, e) || steady && e.start > known.epoch() && e.start.Add(-e.gap) >= known.first
+	}
 }
 
 func (s *Store) correctClock(ctx context.Context, c clockSample, raise time.Duration, begin *epoch) (clockSample, error) {
@@ -136,7 +151,7 @@ func (c *clockSync) epoch() inspection.Instant {
 func (c *clockSync) carry(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
 	for _, e := range slices.Backward(c.epochs) {
 		// An epoch begins when the step is noticed, which is within a lease of it.
-		if e.start > known && at.Received > e.start.Add(-e.gap-DefaultLease) {
+		if e.start > known && !e.bridged && at.Received > e.start.Add(-e.gap-DefaultLease) {
 			at.Earliest, at.Latest, at.Received = min(at.Earliest, e.start), at.Latest.Add(e.gap), at.Received.Add(e.gap)
 		}
 	}
