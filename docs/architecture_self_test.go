@@ -1,4 +1,4 @@
-package assay
+package docs_test
 
 import (
 	"slices"
@@ -7,8 +7,8 @@ import (
 	"testing/fstest"
 )
 
-// TestInspectHouse gives the check itself small houses with one fault each.
-func TestInspectHouse(t *testing.T) {
+// TestCheckImports gives the check itself small source trees with one fault each.
+func TestCheckImports(t *testing.T) {
 	const ours = `"` + module + `/`
 	stub := "//go:build !gocv_specific_modules\n\npackage p\n"
 	tagged := "//go:build gocv_specific_modules\n\npackage p\n"
@@ -17,20 +17,20 @@ func TestInspectHouse(t *testing.T) {
 		files map[string]string
 		want  string // the one complaint, or "" for none
 	}{
-		{"a word from inspection", map[string]string{"custody/desk.go": "package p\nimport " + ours + `inspection"`}, ""},
+		{"a type from inspection", map[string]string{"custody/desk.go": "package p\nimport " + ours + `inspection"`}, ""},
 		{"own sub-folder", map[string]string{"custody/desk.go": "package p\nimport " + ours + `custody/clock"`}, ""},
-		{"a closed door", map[string]string{"cluster/router.go": "package p\nimport " + ours + `inference"`},
+		{"a forbidden import", map[string]string{"cluster/router.go": "package p\nimport " + ours + `inference"`},
 			"cluster/router.go imports inference; of ours cluster may import inspection, proto"},
 		{"a sub-folder with a row of its own", map[string]string{"cluster/router.go": "package p\nimport " + ours + `inspection/recipe"`},
 			"cluster/router.go imports inspection/recipe; of ours cluster may import inspection, proto"},
-		{"a sub-folder is held to its room's row", map[string]string{"store/sqlite/db.go": "package p\nimport " + ours + `server"`},
+		{"a sub-folder is held to its package's row", map[string]string{"store/sqlite/db.go": "package p\nimport " + ours + `server"`},
 			"store/sqlite/db.go imports server; of ours store may import inspection"},
 		{"whatever the build tags", map[string]string{"review/x_windows.go": "//go:build ignore\n\npackage p\nimport " + ours + `store"`},
 			"review/x_windows.go imports store; of ours review may import nothing"},
-		{"a room that does not exist", map[string]string{"utils/strings.go": "package p"},
-			"utils: the folder is no room of the house"},
+		{"a package that does not exist", map[string]string{"utils/strings.go": "package p"},
+			"utils: the folder has no import rule"},
 		{"code in the root", map[string]string{"main.go": "package p"},
-			".: the folder is no room of the house"},
+			".: the folder has no import rule"},
 
 		{"an SQL driver outside store", map[string]string{"server/x.go": "package p\nimport _ \"modernc.org/sqlite\""},
 			"server/x.go imports modernc.org/sqlite; outside the standard library server may import"},
@@ -79,7 +79,7 @@ func TestInspectHouse(t *testing.T) {
 			for name, text := range tt.files {
 				fsys[name] = &fstest.MapFile{Data: []byte(text)}
 			}
-			got, err := inspectHouse(fsys, house)
+			got, err := checkImports(fsys, importRules)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -90,37 +90,57 @@ func TestInspectHouse(t *testing.T) {
 	}
 }
 
-func TestInspectHouseRefusesWhatItCannotRead(t *testing.T) {
+func TestCheckImportsRefusesWhatItCannotRead(t *testing.T) {
 	fsys := fstest.MapFS{"custody/desk.go": &fstest.MapFile{Data: []byte("no Go at all")}}
-	if _, err := inspectHouse(fsys, house); err == nil {
+	if _, err := checkImports(fsys, importRules); err == nil {
 		t.Error("got no error for a file that does not parse, want one")
 	}
 }
 
-// TestHouseIsConsistent finds the misspelt name in the table, which would only look like a missing permission.
-func TestHouseIsConsistent(t *testing.T) {
+// TestImportRulesAreConsistent finds the misspelt name in the table, which would only look like a missing permission.
+func TestImportRulesAreConsistent(t *testing.T) {
 	var names []string
-	for _, r := range house {
+	for _, r := range importRules {
 		if slices.Contains(names, r.path) {
 			t.Errorf("got two rows for %s, want one", r.path)
 		}
 		names = append(names, r.path)
 	}
-	for _, r := range house {
-		for _, name := range r.ours {
+	for _, r := range importRules {
+		for _, name := range r.internal {
 			if !slices.Contains(names, name) {
-				t.Errorf("%s may import %s, want a room that has a row", r.path, name)
+				t.Errorf("%s may import %s, want a package that has a row", r.path, name)
 			}
 		}
 	}
 	for _, name := range strict {
 		if !slices.Contains(names, name) {
-			t.Errorf("strict names %s, want a room that has a row", name)
+			t.Errorf("strict names %s, want a package that has a row", name)
 		}
 	}
 	for name := range testsOf {
 		if !slices.Contains(names, name) {
-			t.Errorf("testsOf names %s, want a room that has a row", name)
+			t.Errorf("testsOf names %s, want a package that has a row", name)
 		}
+	}
+}
+
+// Neither a test's import nor that of a sub-folder with its own rule counts as a use.
+func TestUnusedPermissions(t *testing.T) {
+	rules := []importRule{
+		{path: "a", internal: []string{"b", "b/sub"}, external: []string{"example.com/used", "example.com/tested"}},
+		{path: "b"},
+		{path: "b/sub"},
+	}
+	got, err := unusedPermissions(fstest.MapFS{
+		"a/x.go":      {Data: []byte(`package a; import ("example.com/used/below"; "` + module + `/b/sub")`)},
+		"a/x_test.go": {Data: []byte(`package a; import "example.com/tested"`)},
+	}, rules)
+	want := []string{
+		"a does not import b: remove the permission",
+		"a does not import example.com/tested: remove the permission",
+	}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

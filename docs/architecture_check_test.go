@@ -1,4 +1,4 @@
-package assay
+package docs_test
 
 import (
 	"fmt"
@@ -36,44 +36,73 @@ func (s source) builds(native bool) bool {
 	return s.tags == nil || s.tags.Eval(func(tag string) bool { return tag != nativeTag || native })
 }
 
-// inspectHouse returns one complaint for each door that the rooms do not have. An error means that a file could not be
-// read or parsed.
-func inspectHouse(fsys fs.FS, house []room) ([]string, error) {
+// checkImports returns one complaint for each import that the rules do not allow. An error means that a file could not
+// be read or parsed.
+func checkImports(fsys fs.FS, rules []importRule) ([]string, error) {
 	sources, err := readSources(fsys)
 	if err != nil {
 		return nil, err
 	}
 	var complaints []string
-	homeless := map[string]bool{}
+	unlisted := map[string]bool{}
 	for _, s := range sources {
-		home, found := roomOf(house, s.dir)
+		rule, found := ruleFor(rules, s.dir)
 		switch {
 		case found:
 			for _, imported := range s.imports {
-				if complaint := checkImport(house, home, s, imported); complaint != "" {
+				if complaint := checkImport(rules, rule, s, imported); complaint != "" {
 					complaints = append(complaints, complaint)
 				}
 			}
-		case s.dir == "." && s.isTest():
-			// This test.
-		case !homeless[s.dir]:
-			homeless[s.dir] = true
+		case !unlisted[s.dir]:
+			unlisted[s.dir] = true
 			complaints = append(complaints, fmt.Sprintf(
-				"%s: the folder is no room of the house; put the code into the room whose job it is, or give it a row", s.dir))
+				"%s: the folder has no import rule; put the code into the package whose job it is, or give it a row", s.dir))
 		}
 	}
 	return append(complaints, checkNative(sources)...), nil
 }
 
+// unusedPermissions returns one complaint for each permission that no file outside tests uses. Left in place, it would
+// let a dependency in without anybody deciding so.
+func unusedPermissions(fsys fs.FS, rules []importRule) ([]string, error) {
+	sources, err := readSources(fsys)
+	if err != nil {
+		return nil, err
+	}
+	imports := map[string][]string{} // by rule
+	for _, s := range sources {
+		if rule, found := ruleFor(rules, s.dir); found && !s.isTest() {
+			imports[rule.path] = append(imports[rule.path], s.imports...)
+		}
+	}
+	var complaints []string
+	for _, rule := range rules {
+		for _, allowed := range slices.Concat(rule.internal, rule.external) {
+			used := slices.ContainsFunc(imports[rule.path], func(imported string) bool {
+				if dir, isOurs := strings.CutPrefix(imported, module+"/"); isOurs {
+					target, _ := ruleFor(rules, dir)
+					return target.path == allowed
+				}
+				return matches([]string{allowed}, imported)
+			})
+			if !used {
+				complaints = append(complaints, fmt.Sprintf("%s does not import %s: remove the permission", rule.path, allowed))
+			}
+		}
+	}
+	return complaints, nil
+}
+
 // checkImport returns what is wrong with one import of s, or "".
-func checkImport(house []room, home room, s source, imported string) string {
-	allowed, isStrict := testsOf[home.path]
+func checkImport(rules []importRule, rule importRule, s source, imported string) string {
+	allowed, isStrict := testsOf[rule.path]
 	if s.isTest() && !isStrict {
 		return ""
 	}
 	if !s.isTest() {
-		allowed = home.outside
-		if !slices.Contains(strict, home.path) {
+		allowed = rule.external
+		if !slices.Contains(strict, rule.path) {
 			allowed = slices.Concat(allowed, everywhere)
 		}
 	}
@@ -85,17 +114,17 @@ func checkImport(house []room, home room, s source, imported string) string {
 			return ""
 		}
 		return fmt.Sprintf("%s imports %s; outside the standard library %s may import %s",
-			s.path, imported, home.path, listed(allowed))
+			s.path, imported, rule.path, listed(allowed))
 	}
 
-	target, found := roomOf(house, dir)
+	target, found := ruleFor(rules, dir)
 	switch {
 	case found && isTestHelp(dir):
 		return fmt.Sprintf("%s imports %s, which is for tests only", s.path, dir)
-	case found && (target.path == home.path || slices.Contains(home.ours, target.path)):
+	case found && (target.path == rule.path || slices.Contains(rule.internal, target.path)):
 		return ""
 	default:
-		return fmt.Sprintf("%s imports %s; of ours %s may import %s", s.path, dir, home.path, listed(home.ours))
+		return fmt.Sprintf("%s imports %s; of ours %s may import %s", s.path, dir, rule.path, listed(rule.internal))
 	}
 }
 
@@ -126,10 +155,10 @@ func checkNative(sources []source) []string {
 	return complaints
 }
 
-// roomOf returns the room with the longest path that holds dir.
-func roomOf(house []room, dir string) (room, bool) {
-	var best room
-	for _, r := range house {
+// ruleFor returns the rule with the longest path that holds dir.
+func ruleFor(rules []importRule, dir string) (importRule, bool) {
+	var best importRule
+	for _, r := range rules {
 		if (dir == r.path || strings.HasPrefix(dir, r.path+"/")) && len(r.path) > len(best.path) {
 			best = r
 		}

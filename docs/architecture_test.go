@@ -1,0 +1,233 @@
+package docs_test
+
+import (
+	"os"
+	"testing"
+)
+
+// module is the path that go.mod gives this project.
+const module = "github.com/assay-vision/assay"
+
+// An importRule holds for a folder and those of its sub-folders that have no rule of their own.
+type importRule struct {
+	path string
+	// internal lists the packages that it may import. A sub-folder with a row of its own must be named by itself.
+	internal []string
+	// external lists the modules, and the guarded packages of the standard library, that it may import.
+	external []string
+}
+
+// importRules is the architecture. The imports of every .go file are checked against it, whatever the build tags.
+// Change it only together with an ADR that says why. A folder of Go that is in no row fails the test. Test code
+// (_test.go files, and folders named ...test such as storetest) may import what it needs, see testsOf for the
+// exception.
+var importRules = []importRule{
+	// The domain types and the rules: the standard library alone, and not even its logger.
+	{path: "inspection"},
+	{
+		path:     "inspection/recipe",
+		internal: []string{"inspection"},
+		external: []string{"go.yaml.in/yaml/v3"},
+	},
+	// The wire.
+	{
+		path:     "proto",
+		internal: []string{"inspection"},
+		external: []string{"google.golang.org/grpc", "google.golang.org/protobuf"},
+	},
+	{
+		path:     "models", // and models/onnx, which reads graphs
+		internal: []string{"inspection"},
+		external: []string{"go.yaml.in/yaml/v3"},
+	},
+	// Judging on this node. It never sees cluster, store or server.
+	{
+		path:     "inference",
+		internal: []string{"inspection", "models", "inference/imaging", "inference/plan", "inference/schedule"},
+	},
+	{
+		// How a model runs best on this machine. It knows no session: whoever measures hands one in.
+		path:     "inference/plan",
+		internal: []string{"inspection"},
+	},
+	{
+		// What runs next. Pure: no goroutine, no clock.
+		path:     "inference/schedule",
+		internal: []string{"inspection"},
+	},
+	{
+		// The one place with ONNX Runtime. inspection is for its sentinel errors, models for the manifests it checks,
+		// x/sys for the processors that its threads are kept apart on.
+		path:     "inference/ort",
+		internal: []string{"inspection", "models", "inference"},
+		external: []string{"github.com/yalue/onnxruntime_go", "C", "golang.org/x/sys"},
+	},
+	{
+		// The one place with OpenCV and libjpeg-turbo, but for video. x/sys is for the priority of threads that
+		// compute.
+		path:     "inference/imaging",
+		internal: []string{"inspection"},
+		external: []string{"gocv.io/x/gocv", "C", "golang.org/x/sys"},
+	},
+	// Who else is alive. It never sees inference.
+	{
+		path:     "cluster",
+		internal: []string{"inspection", "proto"},
+		external: []string{"github.com/hashicorp/memberlist", "google.golang.org/grpc", "google.golang.org/protobuf"},
+	},
+	{
+		// Which node judges a frame. It only reads the member list.
+		path:     "cluster/routing",
+		internal: []string{"inspection", "proto", "cluster"},
+		external: []string{"google.golang.org/grpc"},
+	},
+	{
+		path:     "custody",
+		internal: []string{"inspection"},
+		external: []string{"github.com/zeebo/xxh3"},
+	},
+	{
+		path:     "store",
+		internal: []string{"inspection"},
+		external: []string{
+			"database/sql", "modernc.org/sqlite", "github.com/jackc/pgx/v5", "github.com/pressly/goose/v3",
+			"github.com/minio/minio-go/v7", "golang.org/x/sys", "github.com/zeebo/xxh3",
+		},
+	},
+	{
+		// A throw-away PostgreSQL server for demos and tests. It sees no store.
+		path:     "store/pgserver",
+		external: []string{"github.com/jackc/pgx/v5"},
+	},
+	{
+		// Who may call, and what for. It sees no call.
+		path:     "access",
+		internal: []string{"inspection"},
+		external: []string{"golang.org/x/crypto"}, // argon2id, for passwords
+	},
+	{
+		path:     "delivery",
+		internal: []string{"inspection", "store", "proto"}, // proto signs, see ADR 0023
+		external: []string{"net/http"},
+	},
+	{
+		path:     "server",
+		internal: []string{"inspection", "proto", "inference/imaging", "access"},
+		external: []string{
+			"google.golang.org/grpc", "google.golang.org/protobuf",
+			"net/http", "golang.org/x/sys", // who is at the other end of a Unix socket
+		},
+	},
+	// The operator's page talks to server's API like anyone else.
+	{
+		path:     "review",
+		external: []string{"net/http"},
+	},
+	{
+		path:     "camera", // and camera/formats, which reads picture files
+		internal: []string{"inspection", "proto"},
+		external: []string{
+			"google.golang.org/grpc", "google.golang.org/protobuf", "github.com/oklog/ulid/v2", "golang.org/x/image",
+		},
+	},
+	{
+		path:     "camera/synthetic",
+		internal: []string{"inspection", "camera"},
+	},
+	{
+		path:     "camera/video",
+		internal: []string{"inspection", "camera"},
+		external: []string{"gocv.io/x/gocv"},
+	},
+	{
+		// Which recipe revision and model version judge. server is for the interfaces that it implements.
+		path:     "catalog",
+		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store", "server"},
+	},
+	{
+		// Training from good images, and golden sets. It needs no running node.
+		path:     "teach",
+		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/imaging", "inference/ort"},
+	},
+	// One running node: all packages but the camera's.
+	{
+		path: "node",
+		internal: []string{
+			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging",
+			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach",
+			"cluster/routing",
+		},
+		external: []string{
+			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",
+			"google.golang.org/grpc", "github.com/oklog/ulid/v2",
+			"github.com/prometheus/client_model", // status reads the counters that /metrics shows
+		},
+	},
+	{
+		path:     "cmd",
+		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/synthetic", "camera/video", "store/pgserver"},
+		external: []string{
+			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
+			"github.com/dustin/go-humanize", "golang.org/x/term",
+			"google.golang.org/grpc", "google.golang.org/protobuf", "net/http",
+		},
+	},
+	// The guides. There is no code but the tests that keep them true, and those look into every package.
+	{path: "docs"},
+	{
+		path: "benchmarks",
+		internal: []string{
+			"inspection", "proto", "node", "camera", "camera/synthetic",
+			"benchmarks/raw", "store/pgserver",
+		},
+		external: []string{"google.golang.org/grpc", "net/http"},
+	},
+	{
+		// What the benchmarks compare with: the runtime without the engine. The decoders are inference's.
+		path:     "benchmarks/raw",
+		internal: []string{"inspection", "models", "inference", "inference/imaging", "inference/ort"},
+		external: []string{"github.com/yalue/onnxruntime_go"},
+	},
+}
+
+// everywhere lists what each package may import besides, but for the strict ones.
+var everywhere = []string{"log/slog", "github.com/prometheus/client_golang", "golang.org/x/sync"}
+
+// strict names the packages that get nothing from everywhere.
+var strict = []string{"inspection"}
+
+// guarded lists packages of the standard library that a package may import only if its row says so: SQL belongs to
+// store, C to the two packages around native libraries, HTTP to the packages with a port or a sink.
+var guarded = []string{"C", "database/sql", "net/http", "log/slog"}
+
+// testsOf names the packages whose test code is held to a list too: besides the package itself it may import these.
+var testsOf = map[string][]string{
+	"inspection": {"pgregory.net/rapid"},
+}
+
+// nativeTag is the build tag of files that need OpenCV or another C library to compile: nativeModules' importers, and
+// cgo files that link. Without the tag the folder's stub takes their place, so that a plain `go build ./...` works.
+const nativeTag = "gocv_specific_modules"
+
+// nativeModules lists the modules that compile only where their C library is installed.
+var nativeModules = []string{"gocv.io/x/gocv"}
+
+func TestEveryImportIsAllowed(t *testing.T) {
+	complaints, err := checkImports(os.DirFS(root), importRules)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, complaint := range complaints {
+		t.Error(complaint)
+	}
+}
+
+func TestEveryPermissionIsUsed(t *testing.T) {
+	complaints, err := unusedPermissions(os.DirFS(root), importRules)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, complaint := range complaints {
+		t.Error(complaint)
+	}
+}
