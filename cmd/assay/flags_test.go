@@ -7,3 +7,11 @@ import (
 )
 
 func TestNoFlagHidesAGlobalOne(t *testing.T) { usagetest.NoShadowedFlags(t, newRoot()) }
+
+func TestEveryCommandHasAHelpGroup(t *testing.T) {
+	for _, c := range newRoot().Commands() {
+		if c.GroupID == "" && c.Name() != "version" {
+			t.Errorf("%s has no group: add it to one in addCommands", c.Name())
+		}
+	}
+}

@@ -66,10 +66,26 @@ func newRoot() *cobra.Command {
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.choose(cmd, credential) }
 	root.PersistentFlags().BoolVar(&a.json, "json", false, "print JSON, one object a line, for scripts")
 	usage.CheckFlags(root)
-	root.AddCommand(a.streamCommand(), a.evalCommand(), a.renderCommand(), a.benchCommand(), a.demoCommand(),
-		a.resultsCommand(), a.partsCommand(), a.interlockCommand(), a.jobCommand(), a.deliveriesCommand(), a.receiveCommand(), a.modelsCommand(), a.recipesCommand(), a.statusCommand(), a.clusterCommand(), a.keysCommand(), a.usersCommand(), a.certsCommand(), versionCommand())
-	root.AddCommand(a.releaseCommand())
+	a.addCommands(root)
 	return root
+}
+
+// addCommands groups the commands by what the reader of --help wants to do.
+func (a *app) addCommands(root *cobra.Command) {
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+			root.AddCommand(c)
+		}
+	}
+	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand())
+	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
+		a.deliveriesCommand())
+	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.evalCommand())
+	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
+	group("Try it", a.demoCommand(), a.renderCommand(), a.benchCommand(), a.receiveCommand())
+	root.AddCommand(versionCommand())
 }
 
 // asksOnly is the exit status of commands that only ask a node.
