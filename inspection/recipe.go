@@ -65,12 +65,6 @@ var alignNames = [...]string{AlignNone: "none", AlignTranslation: "translation"}
 // String returns the name as the recipe's YAML writes it.
 func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align") }
 
-// ParseAlign reads a name as String writes it.
-func ParseAlign(s string) (Align, error) {
-	i, err := parseEnum(alignNames[:], s, "align")
-	return Align(i), err
-}
-
 // ReferenceSpec is the recipe's set of defect-free templates.
 type ReferenceSpec struct {
 	Templates  map[string]Template // by reference key (the file's name without its ending); empty: the model takes no template

@@ -89,7 +89,9 @@ func TestEnumsRoundTrip(t *testing.T) {
 	words([]string{"primary", "late", "shadow", "duplicate", "rejudge"}, func(s string) (fmt.Stringer, error) { return ParseRole(s) })
 	words([]string{"pending", "kept", "shed", "lost"}, func(s string) (fmt.Stringer, error) { return ParseImageState(s) })
 	words([]string{"unknown", "jpeg", "png", "raw"}, func(s string) (fmt.Stringer, error) { return ParseImageFormat(s) })
-	words([]string{"none", "translation"}, func(s string) (fmt.Stringer, error) { return ParseAlign(s) })
+	if got := fmt.Sprint(AlignNone, AlignTranslation); got != "none translation" {
+		t.Errorf("got alignments %q, want the names that a recipe writes", got)
+	}
 }
 
 func TestEnumsAsText(t *testing.T) {

@@ -45,15 +45,3 @@ func (precise) until(ctx context.Context, t time.Time) {
 		nap(min(left, tick))
 	}
 }
-
-// timers sleeps by Go's timers, which testing/synctest can turn.
-type timers struct{}
-
-func (timers) until(ctx context.Context, t time.Time) {
-	timer := time.NewTimer(time.Until(t))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}

@@ -236,3 +236,15 @@ func TestReports(t *testing.T) {
 		t.Error("a run without frames is not void")
 	}
 }
+
+// timers sleeps by Go's timers, which testing/synctest can turn.
+type timers struct{}
+
+func (timers) until(ctx context.Context, t time.Time) {
+	timer := time.NewTimer(time.Until(t))
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
