@@ -140,8 +140,9 @@ func (o *RunOrder) follows(old RunSource) bool {
 	// Only a conflict that still lasts counts: when it is resolved, a new measurement must be able to pass.
 	conflict := NoConflict
 	sameCamera, sameSession := false, false
+	lacksView := !o.HasView(old.View) // then its other views say whose run it is
 	for _, s := range o.Sources {
-		if s.View == old.View {
+		if s.View == old.View || lacksView {
 			conflict = max(conflict, s.Conflict)
 			sameCamera, sameSession = sameCamera || s.Camera == old.Camera, sameSession || s.Session == old.Session
 		}

@@ -184,11 +184,15 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	if err != nil && job.Recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
 		return job, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)
 	}
+	stated := f.View
 	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
 		f.View = views[0]
 	}
 	if !f.Simulated {
 		f.Capture.Conflict = st.camera.Claim(f.View)
+		if stated != f.View { // two stations on the default name state no view, and their recipes may name different ones
+			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.Claim(stated))
+		}
 	}
 	return job, nil
 }

@@ -80,3 +80,10 @@ func (j *Journal) TrimForTest(ctx context.Context) error {
 	j.mu.Unlock()
 	return j.file.trim(ctx, shipped, 1)
 }
+
+// RenewedForTest returns the time of the lease's last renewal.
+func (j *Journal) RenewedForTest() inspection.Instant {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.renewed
+}

@@ -192,7 +192,8 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 			row.position = b.to
 		}
 		row.generation = t.server.generation
-		_, err = t.exec("UPDATE journals SET position = ?2, node = ?3, starts = ?4, process = ?5 WHERE id = ?1",
+		// A node that was forgotten is known again from here on: its heartbeat must find the row.
+		_, err = t.exec("UPDATE journals SET position = ?2, node = ?3, starts = ?4, process = ?5, forgotten = '' WHERE id = ?1",
 			j.file.id, row.position, j.store.cfg.Node, j.file.starts, j.process)
 		return err
 	})

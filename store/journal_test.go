@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store"
 	"github.com/assay-vision/assay/store/pgtest"
 	"github.com/assay-vision/assay/store/postgres"
 )
@@ -105,6 +106,43 @@ func TestJournalFromABackupClearsNoDoubt(t *testing.T) {
 	a.answers("B", "OTHER", "has not reached")
 	noError(t, a.store.Forget(t.Context(), "L1/B/cam", "root"))
 	a.answers("B", "OTHER", yes)
+}
+
+func TestJournalOfAForgottenNodeThatReturns(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, pgtest.Database(t))
+	b.link.Cut(true)
+	b.measure("B", "SN", bad)
+	noError(t, a.store.Forget(t.Context(), "b", "root"))
+	b.link.Cut(false)
+	b.connect("C") // needs a lease
+	a.answers("B", "SN", "FAIL")
+	b.passesWhenMeasured("B", "SN")
+}
+
+func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
+	t.Parallel()
+	a := startNode(t, pgtest.Database(t), "a")
+	a.connect("A")
+	images := openImages(t, a.store, store.ImagesConfig{})
+	a.link.Cut(true)
+	e, data := entryAt("A", "SN", bad), picture(1, 1000)
+	e.Image.Size, e.Image.XXH128 = int64(len(data)), xxh128(data)
+	a.commit(e)
+	images.Keep(store.Picture{
+		ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: bad, Info: e.Image, Data: inspection.NewBuffer(nil, data),
+	})
+	noError(t, images.Close())
+	a.kill()
+	a.start()
+	r, err := a.store.Get(t.Context(), e.Key.ID())
+	if noError(t, err); r.Image.State != inspection.ImageKept || r.Image.SHA256 != sha256Of(data) {
+		t.Errorf("got image %+v, want it kept", r.Image)
+	}
+	openImages(t, a.store, store.ImagesConfig{}).CheckFilesForTest(t.Context())
+	if got := files(t, a.dir); len(got) != 1 {
+		t.Errorf("got files %q, want the image", got)
+	}
 }
 
 func TestJournalsHealARestoredDatabase(t *testing.T) {
@@ -211,4 +249,15 @@ func TestJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 		a.passesWhenMeasured("A", "SN")
 		b.passesWhenMeasured("B", "SN")
 	}
+}
+
+func TestJournalShipsALateVerdictOnASecondCopy(t *testing.T) {
+	t.Parallel()
+	a := startNode(t, pgtest.Database(t), "a")
+	first, second := entryAt("A", "SN", good), entryAt("A", "SN", bad)
+	late := inspection.Entry{Key: second.Key, Judgement: second.Judgement}
+	late.Judgement.Role, second.Image.XXH128 = inspection.RoleLate, first.Image.XXH128
+	second.Judgement = &inspection.Judgement{Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
+	a.commit(first, second, late)
+	a.answers("A", "SN", "FAIL")
 }

@@ -183,8 +183,11 @@ func (j *Journal) meetOthers(ctx context.Context, p plant, conns []inspection.Ca
 			remote = append(remote, r.conn)
 			continue
 		}
-		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool { return j.succeeds(c, r, holder) })
+		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool { return j.succeeds(c, r, holder) && !p.tellsApart(c, r) })
 		if i < 0 {
+			if slices.ContainsFunc(conns, func(c inspection.CameraConn) bool { return j.rivals(c, r, holder) || p.tellsApart(c, r) }) {
+				remote = append(remote, r.conn)
+			}
 			continue
 		}
 		if _, err := j.store.leases.ExecContext(ctx, "UPDATE registrations SET moved = ?4 WHERE journal = ?1 AND conn = ?2 AND since = ?3 AND moved = 0",
@@ -209,4 +212,20 @@ func (j *Journal) succeeds(c inspection.CameraConn, r registration, holder journ
 	}
 	// A restarted camera. One that was here while the other node still had its own is only a namesake.
 	return used && c.Key.CameraName() == r.conn.Key.CameraName() && j.connectedAt(c) > holder.renewed
+}
+
+// rivals reports whether a connection here claimed a view of another node's camera while that node had its lease.
+// Their conflict outlasts the lease.
+func (j *Journal) rivals(c inspection.CameraConn, r registration, holder journalRow) bool {
+	return !c.Closed && c.Key.Line == r.conn.Key.Line && c.Key.Station == r.conn.Key.Station &&
+		slices.ContainsFunc(c.Views, func(view string) bool { return slices.Contains(r.conn.Views, view) }) &&
+		j.connectedAt(c) <= holder.renewed
+}
+
+// tellsApart reports whether c is a namesake of a registered camera: that node had both, from different hosts.
+func (p *plant) tellsApart(c inspection.CameraConn, r registration) bool {
+	return c.Key != r.conn.Key && c.Key.CameraName() == r.conn.Key.CameraName() &&
+		slices.ContainsFunc(p.registrations, func(own registration) bool {
+			return own.journal == r.journal && own.conn.Key == c.Key && own.conn.Host != r.conn.Host
+		})
 }

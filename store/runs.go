@@ -102,6 +102,14 @@ const sameImage = `FROM (SELECT n, part, view, line, station, image_xxh128 FROM 
 		WHERE serial = ?1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
 	WHERE r.line = ?2 AND r.station = ?3 AND r.image_xxh128 = ?4 AND r.part <> 0`
 
+// defectFound limits sameImage to frames in which a model found a defect.
+var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
+	" AND j.source = 'model' AND j.verdict <> 'PASS')"
+
+func findsDefect(j inspection.Judgement) bool {
+	return j.Source == inspection.SourceModel && j.Verdict != inspection.Pass
+}
+
 // originalOf returns the part that has a frame's image already, or 0. Such a frame is no new measurement. It counts all
 // the same as another view of the same run, and where a model now finds a defect that none found then.
 func (t *tx) originalOf(m member, p *partRow) (part int64, err error) {
@@ -110,8 +118,8 @@ func (t *tx) originalOf(m member, p *partRow) (part int64, err error) {
 	}
 	query := "SELECT r.part " + sameImage + " AND (r.view = ?5 OR r.part <> ?6)"
 	args := []any{p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n}
-	if j := m.judged; j.Source == inspection.SourceModel && j.Verdict != inspection.Pass {
-		query += " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") + " AND j.source = 'model' AND j.verdict <> 'PASS')"
+	if findsDefect(*m.judged) {
+		query += defectFound
 	}
 	rows, err := t.QueryContext(t.ctx, query+" LIMIT 1", args...)
 	if err != nil {
@@ -121,6 +129,22 @@ func (t *tx) originalOf(m member, p *partRow) (part int64, err error) {
 		return 0, fmt.Errorf("look for the same image: %w", err)
 	}
 	return part, nil
+}
+
+// copyCounts reports whether the second copy of an image now counts in its part. A person who finds a defect need not
+// know that the image came twice, and a model may find a new one only after the deadline.
+func (t *tx) copyCounts(r *row) (bool, error) {
+	switch {
+	case !r.duplicate || r.Effective.Verdict == inspection.Pass:
+		return false, nil
+	case len(inspection.Standing(r.Dispositions)) > 0:
+		return true, nil
+	case r.part == 0 || !slices.ContainsFunc(r.Judgements, findsDefect):
+		return false, nil
+	}
+	known, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n "+sameImage+" AND r.n <> ?5"+defectFound+" LIMIT 1",
+		r.Frame.Serial, r.Frame.Key.Line, r.Frame.Key.Station, r.Image.XXH128, r.n)
+	return len(known) == 0, err
 }
 
 // observe notes when a frame of a run was taken.

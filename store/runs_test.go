@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store/storetest"
 )
 
 const (
@@ -55,6 +56,32 @@ var falseYeses = map[string]func(s *station){
 		im := s.measure("", good)
 		im.verdict = bad
 		s.upload(im, undated)
+	},
+	"the model finds the defect on the second copy after the deadline": func(s *station) {
+		im := s.measure("", good)
+		im.verdict = bad
+		s.uploadJudgedLate(im)
+	},
+	"another station has the same name, and one of its runs lacks the view": func(s *station) {
+		for run, step := range [][2]string{{"one", ""}, {"one", "bottom"}, {"two", "bottom"}, {"two", ""}} {
+			im := s.take(fmt.Sprint(run), good)
+			if im.session, im.view = step[0], step[1]; run == 0 {
+				im.verdict = bad
+			} else if run == 1 {
+				im.serial = "B"
+			}
+			s.send(im, byAge)
+		}
+	},
+	"another station has the same name, and is the first to send after a restart": func(s *station) {
+		s.measure("", bad)
+		s.restart(time.Minute)
+		key := storetest.Key(1)
+		key.Session = "one"
+		s.conns["one"] = s.registry.Connect(key, "10.0.0.9", nil)
+		other := s.take("", good)
+		other.session = "two"
+		s.send(other, byAge)
 	},
 	"an old image states its age":         oldImage(byAge, func(*station) {}),
 	"an old image has only a captured_at": oldImage(byCapturedAt, func(*station) {}),
@@ -156,6 +183,19 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 			s.measure("1", bad)
 			s.measure("2", bad)
 			s.measure("1", good)
+		},
+		"its bad image is uploaded again, and judged after the deadline": func(s *station) {
+			old := s.measure("1", bad)
+			s.measure("2", good)
+			s.uploadJudgedLate(old)
+		},
+		"the camera has no clock, and dates all files 1980": func(s *station) {
+			for _, v := range []inspection.Verdict{bad, good} {
+				s.wait(time.Minute)
+				im := s.take("", v)
+				im.capturedAt = time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)
+				s.send(im, byCapturedAt)
+			}
 		},
 		"a backlog comes at once": func(s *station) {
 			first := s.take("", bad)

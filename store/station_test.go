@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,10 +35,10 @@ type station struct {
 
 // image is a picture as it was truly taken.
 type image struct {
-	serial, run, view, session string
-	verdict                    inspection.Verdict
-	seq, pixels                uint64
-	taken, capturedAt          time.Time
+	serial, run, view, session, host string
+	verdict                          inspection.Verdict
+	seq, pixels                      uint64
+	taken, capturedAt                time.Time
 }
 
 // emptyStore makes a data directory to copy: migrating takes longer than most of these tests.
@@ -109,6 +110,9 @@ func (s *station) send(im image, how dated) inspection.ResultID {
 	s.wait(time.Millisecond)
 	e := storetest.Entry(im.seq, im.verdict)
 	e.Key.Session = im.session
+	if im.verdict == inspection.Review {
+		e.Judgement = &inspection.Judgement{Verdict: im.verdict, Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
+	}
 	f := e.Frame
 	f.Key, f.Serial, f.RunID, f.View, f.CapturedAt = e.Key, im.serial, im.run, im.view, time.Time{}
 	if how == byAge {
@@ -118,7 +122,7 @@ func (s *station) send(im image, how dated) inspection.ResultID {
 		f.CapturedAt = im.capturedAt
 	}
 	if s.conns[im.session] == nil {
-		s.conns[im.session] = s.registry.Connect(e.Key, "10.0.0.9", nil)
+		s.conns[im.session] = s.registry.Connect(e.Key, cmp.Or(im.host, "10.0.0.9"), nil)
 	}
 	sent := &inspection.SendTime{Monotonic: time.Duration(time.Now().UnixNano()), Wall: time.Now()}
 	f.Capture = s.conns[im.session].Capture(f, sent, time.Now())
@@ -134,6 +138,15 @@ func (s *station) upload(im image, how dated) inspection.ResultID {
 	s.seq++
 	im.seq = s.seq
 	return s.send(im, how)
+}
+
+// uploadJudgedLate delivers an image that gets the fallback first, and then the model's verdict.
+func (s *station) uploadJudgedLate(im image) {
+	s.t.Helper()
+	e := storetest.Entry(s.seq+1, im.verdict)
+	e.Key.Session, e.Judgement.Role, im.verdict = im.session, inspection.RoleLate, inspection.Review
+	s.upload(im, undated)
+	s.must(s.store.Commit(background, []inspection.Entry{{Key: e.Key, Judgement: e.Judgement}}))
 }
 
 func (s *station) measure(run string, v inspection.Verdict) image {

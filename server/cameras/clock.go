@@ -17,6 +17,8 @@ const (
 	// The same for a camera whose offset is not known yet.
 	firstImages, firstSpan = 2, 500 * time.Millisecond
 	maxCandidates          = 64
+	// A camera without a clock gives all images one date, such as 1980-01-01. It is at least this far behind.
+	stoppedBehind = 365 * 24 * time.Hour
 )
 
 // wallClock learns a camera's usual offset, and tells by it how late an image may be.
@@ -27,6 +29,7 @@ type wallClock struct {
 	// base is the image that came with the least delay. It holds the camera against the node's monotonic clock.
 	base       reading
 	candidates []candidate
+	repeated   candidate // the first of the last images that all had the same date
 }
 
 // reading is one moment by the node's monotonic clock and by the camera's wall clock.
@@ -47,6 +50,9 @@ type candidate struct {
 func (c *wallClock) doubt(r reading, sender time.Time) time.Duration {
 	offset := bounded(sender.Sub(r.camera))
 	bySender := offset - c.offset
+	if c.repeats(r) && bySender > stoppedBehind { // such a date says nothing, and its doubt would never end
+		return 0
+	}
 	late := bySender
 	if !c.base.node.IsZero() {
 		late = r.laterThan(c.base)
@@ -67,12 +73,25 @@ func (c *wallClock) doubt(r reading, sender time.Time) time.Duration {
 	return bounded(late)
 }
 
+// enough reports whether so many images over so long a time show what is usual for the camera.
+func (c *wallClock) enough(images int, span time.Duration) bool {
+	if c.known {
+		return images >= stepImages && span >= stepSpan
+	}
+	return images >= firstImages && span >= firstSpan
+}
+
+// repeats notes an image and reports whether the camera keeps stating the same date.
+func (c *wallClock) repeats(r reading) bool {
+	if !r.camera.Equal(c.repeated.camera) {
+		c.repeated = candidate{reading: r}
+	}
+	c.repeated.images++
+	return c.enough(c.repeated.images, r.node.Sub(c.repeated.node))
+}
+
 // stepped notes a late image and reports whether its delay has become the usual one.
 func (c *wallClock) stepped(r reading) bool {
-	images, span := stepImages, stepSpan
-	if !c.known {
-		images, span = firstImages, firstSpan
-	}
 	for len(c.candidates) > 0 {
 		k := &c.candidates[len(c.candidates)-1]
 		since, more := r.node.Sub(k.node), r.laterThan(k.reading)
@@ -82,7 +101,7 @@ func (c *wallClock) stepped(r reading) bool {
 		}
 		if more >= -slack {
 			k.images++
-			return k.images >= images && since >= span && more.Abs() <= since/2
+			return c.enough(k.images, since) && more.Abs() <= since/2
 		}
 		c.candidates = c.candidates[:len(c.candidates)-1] // this image was quicker, so that one was just late
 	}

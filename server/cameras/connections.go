@@ -46,14 +46,18 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 
 // SetRemote takes the open connections of the other nodes: two cameras of one view may be at two nodes.
 func (r *Registry) SetRemote(conns []inspection.CameraConn) {
-	remote := map[viewKey][]*Conn{}
+	remote, silent := map[viewKey][]*Conn{}, map[inspection.CameraName][]*Conn{}
 	for _, c := range conns {
+		conn := &Conn{key: c.Key, sender: sender{c.Key.Camera, c.Host}}
+		if name := c.Key.CameraName(); len(c.Views) == 0 {
+			silent[name] = append(silent[name], conn)
+		}
 		for _, name := range c.Views {
 			key := viewKey{c.Key.Line, c.Key.Station, name}
-			remote[key] = append(remote[key], &Conn{key: c.Key, sender: sender{c.Key.Camera, c.Host}})
+			remote[key] = append(remote[key], conn)
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.remote = remote
+	r.remote, r.silent = remote, silent
 }

@@ -34,6 +34,7 @@ type Registry struct {
 	lastID  uint64
 	closed  []closedConn
 	remote  map[viewKey][]*Conn
+	silent  map[inspection.CameraName][]*Conn // at other nodes, and without a view so far
 }
 
 type camera struct {
@@ -67,14 +68,15 @@ func NewRegistry(shared []string, now func() time.Time) *Registry {
 
 // Conn is one connection of a camera.
 type Conn struct {
-	registry *Registry
-	id       uint64
-	since    time.Time
-	key      inspection.FrameKey
-	sender   sender
-	camera   *camera
-	views    map[string]*view
-	transit  transit
+	registry  *Registry
+	id        uint64
+	since     time.Time
+	key       inspection.FrameKey
+	sender    sender
+	camera    *camera
+	views     map[string]*view
+	transit   transit
+	simulates bool
 }
 
 // Connect registers a connection until its Close. sent is of the camera's first message, and may be nil.
@@ -137,6 +139,7 @@ func (c *Conn) Capture(f *inspection.Frame, sent *inspection.SendTime, received 
 	defer r.mu.Unlock()
 	at := inspection.Capture{Received: received, Age: min(max(f.Age, 0), inspection.MaxAge), Host: c.sender.host}
 	if f.Simulated {
+		c.simulates = true
 		return at
 	}
 	senderNow := r.now().Round(0).Add(-time.Since(received))
@@ -186,12 +189,27 @@ func (c *Conn) view(name string) *view {
 	return c.views[name]
 }
 
+// claimants returns the connections of a view. A camera's namesakes count until their first frame says otherwise:
+// after a node's restart either of two stations may be the first to send.
+func (r *Registry) claimants(v *view, camera string) []*Conn {
+	name := inspection.CameraName{Line: v.key.line, Station: v.key.station, Camera: camera}
+	all := append(append(slices.Clip(v.conns), r.remote[v.key]...), r.silent[name]...)
+	if known := r.cameras[name]; known != nil {
+		for _, c := range known.conns {
+			if len(c.views) == 0 && !c.simulates {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
 // conflict holds one session against the others of the view, and names who is involved.
 func (r *Registry) conflict(v *view, of sender, session string) (conflict inspection.Conflict, who []string) {
 	if slices.Contains(r.shared, v.key.line+"/"+v.key.station) {
 		return inspection.NoConflict, nil
 	}
-	for _, other := range append(slices.Clip(v.conns), r.remote[v.key]...) {
+	for _, other := range r.claimants(v, of.camera) {
 		switch {
 		case session == "" || other.key.Session == session && other.sender.camera == of.camera: // nobody is here, or itself
 		case other.sender != of:

@@ -27,8 +27,9 @@ func TestDoubtAboutAnImagesAge(t *testing.T) {
 		"a card is uploaded in order": {
 			{}, {pause: 6 * s, late: 90 * s, want: 90 * s}, {pause: 6 * s, late: 80 * s, want: 80 * s}, {pause: 6 * s, late: 70 * s, want: 70 * s},
 		},
-		"held up in the network": {{}, {pause: 9 * s, transit: 4 * s, want: 4 * s}, {pause: s}},
-		"a clock that drifts":    {{}, {pause: 10 * h, camera: -3 * s}, {pause: 10 * h, camera: -6 * s}},
+		"one old image again and again": {{}, {pause: 9 * s, late: 9 * s, want: 9 * s}, {pause: 9 * s, late: 18 * s, want: 18 * s}, {pause: 9 * s, late: 27 * s, want: 27 * s}},
+		"held up in the network":        {{}, {pause: 9 * s, transit: 4 * s, want: 4 * s}, {pause: s}},
+		"a clock that drifts":           {{}, {pause: 10 * h, camera: -3 * s}, {pause: 10 * h, camera: -6 * s}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, began := connect(NewRegistry(nil, time.Now), "c", "", "1"), time.Now()
@@ -59,10 +60,18 @@ func TestCamerasThatClaimOneView(t *testing.T) {
 				t.Errorf("%s: got conflict %d and %s, want %d", when, got, warnings, want)
 			}
 		}
-		a, b, twin := connect(r, "c", "pc1", "1"), connect(r, "c", "pc2", "2"), connect(r, "c", "pc1", "3")
+		a := connect(r, "c", "pc1", "1")
+		connect(r, "other", "pc3", "5")
+		connect(r, "c", "pc3", "6").Capture(&inspection.Frame{Simulated: true}, nil, time.Now())
 		claim("alone", a, "top", inspection.NoConflict)
 		claim("its own new connection", connect(r, "c", "pc1", "1"), "side", inspection.NoConflict)
+		b := connect(r, "c", "pc2", "2")
+		claim("a namesake that has sent nothing yet", a, "top", inspection.ConflictCamera)
 		claim("another view", b, "bottom", inspection.NoConflict)
+		r.SetRemote([]inspection.CameraConn{{Key: b.key, Host: "pc2"}})
+		claim("such a namesake at another node", a, "top", inspection.ConflictCamera)
+		r.SetRemote(nil)
+		twin := connect(r, "c", "pc1", "3")
 		claim("the same name and PC", twin, "top", inspection.ConflictSession)
 		twin.Close()
 		claim("another PC", b, "top", inspection.ConflictCamera)
