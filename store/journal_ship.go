@@ -283,12 +283,20 @@ func (t *tx) applyBatch(b batch, items []item) error {
 			return err
 		}
 	}
+	if err := t.prefetchFollowers(items); err != nil {
+		return err
+	}
 	for i := range items {
 		if err := t.apply(&items[i], now); err != nil {
 			return fmt.Errorf("%w (frame %s)", err, items[i].Key)
 		}
 	}
 	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
+	for _, r := range b.records {
+		for _, m := range r.Marks {
+			_, _ = readMarked(t.ctx, t.prefetcher(m.ID), m.ID) // those that prefetchBatch had to leave out
+		}
+	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
 			errs = append(errs, t.mark(mark{id: m.ID, from: inspection.ImagePending, to: m.To, ref: m.Ref, sha256: m.SHA256, xxh128: m.XXH128}))

@@ -65,6 +65,25 @@ func TestSharedRoundTrips(t *testing.T) {
 	takesTwo("a gap of 100 frames", func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) })
 }
 
+func TestSharedRoundTripsOfABacklog(t *testing.T) {
+	s, ctx := openOn(t, pgtest.Database(t)), t.Context()
+	succeed(t, s.Commit(ctx, newParts(1, 40)))
+	r := journalRecord{Entries: newParts(41, 40)}
+	for i, e := range r.Entries { // new runs and second views, in turn
+		if e.Frame.Serial = fmt.Sprint("p", i+1); i%2 == 0 {
+			e.Frame.RunID, e.Frame.View = e.Frame.Serial, "bottom"
+		}
+		r.Marks = append(r.Marks, journalMark{ID: e.Key.ID(), To: inspection.ImageShed})
+	}
+	items, err := prepare(r.Entries)
+	succeed(t, err)
+	b, before := batch{records: []journalRecord{r}}, roundTrips(pipeline{s.w.conn})
+	succeed(t, s.w.transactAfter(ctx, func(t *tx) { t.prefetchBatch(b, items) }, func(t *tx) error { return t.applyBatch(b, items) }))
+	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
+		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchFollowers does", got)
+	}
+}
+
 func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
 	db, ctx := pgtest.Database(t), t.Context()
 	other := openOn(t, db)

@@ -98,6 +98,41 @@ func (t *tx) prefetchRuns(items []item) {
 	}
 }
 
+// prefetchFollowers prefetches what runOf and saveRun read for serials that have runs: further views, and parts that are
+// measured again. It needs the answers of prefetchFrames. Without it a backlog takes three round trips for each frame.
+func (t *tx) prefetchFollowers(items []item) error {
+	seen := map[string]bool{}
+	for _, it := range items {
+		f := it.Frame
+		if f == nil || seen[f.Serial] { // the serial's first frame changes the answers
+			continue
+		}
+		seen[f.Serial] = true
+		l := t.group.runs[stationSerial{f.Key.Line, f.Key.Station, f.Serial}]
+		if l == nil {
+			continue
+		}
+		runs, err := l.read(t)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(runs, func(r *partRow) bool { return r.Serial == f.Serial }) {
+			continue
+		}
+		q := t.prefetcher(partScope(f.Serial))
+		p := &partRow{Part: inspection.Part{Line: f.Key.Line, Station: f.Key.Station, Serial: f.Serial}}
+		if f.RunID != "" {
+			_, _ = readPart(t.ctx, q, namedRun, f.RunID, p.Serial, p.Line, p.Station)
+		}
+		if i := slices.IndexFunc(runs, func(r *partRow) bool { return r.Serial == f.Serial && r.RunID == f.RunID }); i >= 0 {
+			p.n = runs[i].n
+			_, _ = readParts(t.ctx, q, currentRuns, p.Serial, p.Line, p.Station, p.n)
+		}
+		_, _ = t.originalOf(q, member{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}, p)
+	}
+	return nil
+}
+
 // hasFrame reports whether a frame has a row in the shared database.
 func (t *tx) hasFrame(id inspection.ResultID) (bool, error) {
 	l := t.group.frames[id]

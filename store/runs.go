@@ -79,7 +79,7 @@ func (t *tx) runOf(m member) (to placement, err error) {
 		to.part = to.others[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
-	if original, err := t.originalOf(m, to.part); err != nil || original != 0 {
+	if original, err := t.originalOf(t, m, to.part); err != nil || original != 0 {
 		return placement{copyOf: original}, err
 	}
 	return to, nil
@@ -112,7 +112,7 @@ func findsDefect(j inspection.Judgement) bool {
 
 // originalOf returns the part that has a frame's image already, or 0. Such a frame is no new measurement. It counts all
 // the same as another view of the same run, and where a model now finds a defect that none found then.
-func (t *tx) originalOf(m member, p *partRow) (part int64, err error) {
+func (t *tx) originalOf(q querier, m member, p *partRow) (part int64, err error) {
 	if p.Serial == "" || m.xxh128 == "" {
 		return 0, nil
 	}
@@ -121,7 +121,7 @@ func (t *tx) originalOf(m member, p *partRow) (part int64, err error) {
 	if findsDefect(*m.judged) {
 		query += defectFound
 	}
-	rows, err := t.QueryContext(t.ctx, query+" LIMIT 1", args...)
+	rows, err := q.QueryContext(t.ctx, query+" LIMIT 1", args...)
 	if err != nil {
 		return 0, err
 	}

@@ -6,18 +6,25 @@ import (
 	"strings"
 )
 
+// OfExistingRow ends an UPDATE that later INSERTs may overtake: it reads and writes one row that is there, and no key.
+const OfExistingRow = " /* of an existing row */"
+
 // mergeInserts turns each run of plain INSERTs into one statement for each table, because the server sets up constraints
-// and indexes once per statement. Rows of one statement keep their order, and none passes a statement of another kind.
+// and indexes once per statement. Rows of one statement keep their order, and none passes a statement of another kind,
+// except one with OfExistingRow.
 func mergeInserts(queue []*request) (merged []*request) {
 	var run [][]*request // grouped by statement
+	var updates []*request
 	endRun := func() {
 		for _, same := range run {
 			merged = append(merged, byColumns(same)...)
 		}
-		run = nil
+		merged, run, updates = append(merged, updates...), nil, nil
 	}
 	for _, r := range queue {
-		if !r.mergeable {
+		if strings.HasSuffix(r.query, OfExistingRow) {
+			updates = append(updates, r)
+		} else if !r.mergeable {
 			endRun()
 			merged = append(merged, r)
 		} else if i := slices.IndexFunc(run, func(same []*request) bool { return same[0].query == r.query }); i >= 0 {
