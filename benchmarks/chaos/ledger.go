@@ -284,7 +284,8 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 	for _, p := range parts {
 		name := p.GetSerial() + "/" + p.GetRunId()
 		if runs[name]++; runs[name] > 1 {
-			row.Split++
+			row.Twice++
+			row.notef("run %s is listed as two parts", name)
 		}
 		for _, v := range p.GetViews() {
 			inParts[name+"/"+v.GetView()] += int(v.GetFrames())
