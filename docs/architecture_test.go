@@ -180,7 +180,7 @@ var importRules = []importRule{
 			"inspection", "proto", "node", "camera", "camera/synthetic",
 			"benchmarks/raw", "store/pgserver",
 		},
-		external: []string{"google.golang.org/grpc", "net/http"},
+		external: []string{"google.golang.org/grpc", "google.golang.org/protobuf", "net/http"},
 	},
 	{
 		// What the benchmarks compare with: the runtime without the engine. The decoders are inference's.
