@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) modelsCommand() *cobra.Command {
@@ -16,38 +18,38 @@ func (a *app) modelsCommand() *cobra.Command {
 		Short:   "Show the node's models and where each stands, or one with its manifest",
 		Long:    "Show the node's models and where each stands, or one with its manifest.\n\n" + asksOnly,
 		Example: "  assay models\n  assay models pcb-pair@1",
-		Args:    args(0, 1, "at most one"),
+		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
 			client := assayv1.NewModelServiceClient(conn)
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			if len(args) == 1 {
 				name, ver, _ := strings.Cut(args[0], "@")
 				resp, err := client.GetModel(ctx, &assayv1.GetModelRequest{Name: name, Version: ver})
 				if err != nil {
-					return a.explain("get model "+args[0], err)
+					return a.Explain("get model "+args[0], err)
 				}
-				if a.json {
-					return a.printProto(resp)
+				if a.JSON {
+					return a.PrintProto(resp)
 				}
 				if err := a.modelTable([]*assayv1.Model{resp.GetModel()}); err != nil {
 					return err
 				}
-				fmt.Fprintf(a.out, "\n%s", resp.GetManifest())
+				fmt.Fprintf(a.Out, "\n%s", resp.GetManifest())
 				return nil
 			}
 			resp, err := client.ListModels(ctx, &assayv1.ListModelsRequest{})
 			if err != nil {
-				return a.explain("list models", err)
+				return a.Explain("list models", err)
 			}
-			if a.json {
+			if a.JSON {
 				for _, m := range resp.GetModels() {
-					if err := a.printProto(m); err != nil {
+					if err := a.PrintProto(m); err != nil {
 						return err
 					}
 				}
@@ -73,15 +75,15 @@ func (a *app) modelTable(models []*assayv1.Model) error {
 			active = "yes"
 		}
 		name := m.GetRef().GetName() + "@" + m.GetRef().GetVersion()
-		rows = append(rows, []string{name, active, strings.ToLower(trimEnum(m.GetState().String(), "MODEL_STATE_")), m.GetTask(), dash(m.GetProvider()),
+		rows = append(rows, []string{name, active, strings.ToLower(trimEnum(m.GetState().String(), "MODEL_STATE_")), m.GetTask(), cli.Dash(m.GetProvider()),
 			fmt.Sprintf("%.12s", m.GetRef().GetDigest()), strings.Trim(fmt.Sprint(m.GetBatchSizes()), "[]"), strings.Join(inputs, ", ")})
 		if text := m.GetDescription(); text != "" {
 			said.add(name, "made for: "+text)
 		}
 		said.add(name, m.GetMessage())
 	}
-	err := a.printGrid([]column{{name: "MODEL", width: 32}, {name: "ACTIVE"}, {name: "STATE"}, {name: "TASK", drop: 1}, {name: "RUNS ON"},
-		{name: "DIGEST", drop: 2}, {name: "BATCHES", drop: 3}, {name: "INPUT"}}, rows)
+	err := a.PrintGrid([]cli.Column{{Name: "MODEL", Width: 32}, {Name: "ACTIVE"}, {Name: "STATE"}, {Name: "TASK", Drop: 1}, {Name: "RUNS ON"},
+		{Name: "DIGEST", Drop: 2}, {Name: "BATCHES", Drop: 3}, {Name: "INPUT"}}, rows)
 	return errors.Join(err, a.printMessages(said))
 }
 
@@ -101,12 +103,12 @@ func (a *app) printMessages(m messages) error {
 			b.WriteString("\n")
 		}
 		lines := strings.Split(strings.TrimSpace(said[1]), "\n")
-		fmt.Fprintf(&b, "%s: %s\n", plain(said[0]), plain(lines[0]))
+		fmt.Fprintf(&b, "%s: %s\n", cli.Plain(said[0]), cli.Plain(lines[0]))
 		for _, l := range lines[1:] {
-			fmt.Fprintf(&b, "    %s\n", plain(strings.TrimSpace(l)))
+			fmt.Fprintf(&b, "    %s\n", cli.Plain(strings.TrimSpace(l)))
 		}
 	}
-	_, err := fmt.Fprint(a.out, b.String())
+	_, err := fmt.Fprint(a.Out, b.String())
 	return err
 }
 
@@ -117,33 +119,33 @@ func (a *app) recipesCommand() *cobra.Command {
 		Long: "Show the node's recipes at their current revision, or one with its text. What is wrong with a recipe, or with a newer\n" +
 			"file of it that was not taken, stands below the table.\n\n" + asksOnly,
 		Example: "  assay recipes\n  assay recipes my-product",
-		Args:    args(0, 1, "at most one"),
+		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
 			client := assayv1.NewRecipeServiceClient(conn)
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			if len(args) == 1 {
 				resp, err := client.GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: args[0]})
 				if err != nil {
-					return a.explain("get recipe "+args[0], err)
+					return a.Explain("get recipe "+args[0], err)
 				}
-				if a.json {
-					return a.printProto(resp)
+				if a.JSON {
+					return a.PrintProto(resp)
 				}
 				if err := a.recipeTable([]*assayv1.Recipe{resp.GetRecipe()}); err != nil {
 					return err
 				}
-				fmt.Fprintf(a.out, "\n%s", resp.GetYaml())
+				fmt.Fprintf(a.Out, "\n%s", resp.GetYaml())
 				return nil
 			}
 			resp, err := client.ListRecipes(ctx, &assayv1.ListRecipesRequest{})
 			if err != nil {
-				return a.explain("list recipes", err)
+				return a.Explain("list recipes", err)
 			}
 			return a.listRecipes(resp)
 		},
@@ -152,14 +154,14 @@ func (a *app) recipesCommand() *cobra.Command {
 
 // listRecipes shows the recipes, and after them what is wrong with files that were not taken.
 func (a *app) listRecipes(resp *assayv1.ListRecipesResponse) error {
-	if a.json {
+	if a.JSON {
 		for _, r := range resp.GetRecipes() {
-			if err := a.printProto(r); err != nil {
+			if err := a.PrintProto(r); err != nil {
 				return err
 			}
 		}
 		if len(resp.GetProblems()) > 0 {
-			return a.printJSON(map[string]any{"problems": resp.GetProblems()})
+			return a.PrintJSON(map[string]any{"problems": resp.GetProblems()})
 		}
 		return nil
 	}
@@ -168,12 +170,12 @@ func (a *app) listRecipes(resp *assayv1.ListRecipesResponse) error {
 	case len(resp.GetRecipes()) > 0:
 		err = a.recipeTable(resp.GetRecipes())
 	case len(resp.GetProblems()) > 0:
-		fmt.Fprintln(a.out, "No recipe is in force.")
+		fmt.Fprintln(a.Out, "No recipe is in force.")
 	default:
-		fmt.Fprintln(a.out, "No recipe. Put one into the node's recipes.dir; README shows how.")
+		fmt.Fprintln(a.Out, "No recipe. Put one into the node's recipes.dir; README shows how.")
 	}
 	for _, p := range resp.GetProblems() {
-		fmt.Fprintf(a.out, "\nNot taken: %s\n", p)
+		fmt.Fprintf(a.Out, "\nNot taken: %s\n", p)
 	}
 	return err
 }
@@ -188,10 +190,10 @@ func (a *app) recipeTable(recipes []*assayv1.Recipe) error {
 		}
 		name := r.GetRef().GetName()
 		rows = append(rows, []string{name, fmt.Sprint(r.GetRef().GetRevision()), ready, r.GetBudget().AsDuration().String(), verdictName(r.GetFallback()),
-			fmt.Sprint(len(r.GetReferences())), fmt.Sprintf("%.12s", r.GetRef().GetDigest()), r.GetModelSelector() + " -> " + dash(r.GetModel().GetVersion())})
+			fmt.Sprint(len(r.GetReferences())), fmt.Sprintf("%.12s", r.GetRef().GetDigest()), r.GetModelSelector() + " -> " + cli.Dash(r.GetModel().GetVersion())})
 		said.add(name, r.GetMessage())
 	}
-	err := a.printGrid([]column{{name: "RECIPE", width: 32}, {name: "REVISION", drop: 1}, {name: "READY"}, {name: "BUDGET"}, {name: "FALLBACK"},
-		{name: "REFERENCES", drop: 2}, {name: "DIGEST", drop: 3}, {name: "MODEL"}}, rows)
+	err := a.PrintGrid([]cli.Column{{Name: "RECIPE", Width: 32}, {Name: "REVISION", Drop: 1}, {Name: "READY"}, {Name: "BUDGET"}, {Name: "FALLBACK"},
+		{Name: "REFERENCES", Drop: 2}, {Name: "DIGEST", Drop: 3}, {Name: "MODEL"}}, rows)
 	return errors.Join(err, a.printMessages(said))
 }

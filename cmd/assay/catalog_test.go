@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func TestRecipesNamesFilesThatWereNotTaken(t *testing.T) {
@@ -18,7 +20,7 @@ func TestRecipesNamesFilesThatWereNotTaken(t *testing.T) {
 		{[]string{"a.yaml: no budget"}, true, "{\"problems\":[\"a.yaml: no budget\"]}\n"},
 	} {
 		var out bytes.Buffer
-		a := &app{out: &out, json: c.json}
+		a := &app{cli.App{Out: &out, JSON: c.json}}
 		if err := a.listRecipes(&assayv1.ListRecipesResponse{Problems: c.problems}); err != nil {
 			t.Fatal(err)
 		}

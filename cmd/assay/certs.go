@@ -17,6 +17,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) certsCommand() *cobra.Command {
@@ -25,7 +27,7 @@ func (a *app) certsCommand() *cobra.Command {
 		Short: "Show and make certificates: the node's own, and those by which callers prove who they are",
 		Long: "Show and make certificates: the node's own, and those by which callers prove who they are instead of by a key. This is an admin's, as\n" +
 			"'assay keys' is.\n\n" + asksOnly,
-		Args: args(0, 0, "show, issue, revoke, export or replace-ca"),
+		Args: cli.Args(0, 0, "show, issue, revoke, export or replace-ca"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.showCertsCommand(), a.issueCertCommand(), a.revokeCertCommand(), a.exportCACommand(), a.replaceCACommand())
@@ -41,15 +43,15 @@ func (a *app) showCertsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
 		Short: "Show the CA, the node's certificate, and who has one",
-		Args:  args(0, 0, "none"),
+		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCertificates(cmd, "show certificates", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
 				if err != nil {
 					return err
 				}
-				if a.json {
-					return a.printProto(resp)
+				if a.JSON {
+					return a.PrintProto(resp)
 				}
 				return a.showCerts(resp)
 			})
@@ -58,7 +60,7 @@ func (a *app) showCertsCommand() *cobra.Command {
 }
 
 func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
-	err := a.table("WHAT\tNAME\tENDS\tSHA-256", func(w io.Writer) {
+	err := a.Table("WHAT\tNAME\tENDS\tSHA-256", func(w io.Writer) {
 		for _, part := range []struct{ what, text string }{{"trust", r.GetCa()}, {"node", r.GetNode()}} {
 			for _, c := range certificates(part.text) {
 				fmt.Fprintf(w, "%s\t%s\t%s\t%x\n", part.what, c.Subject.CommonName, ends(c.NotAfter), sha256.Sum256(c.Raw))
@@ -73,20 +75,20 @@ func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
 		for _, ip := range c.IPAddresses {
 			names = append(names, ip.String())
 		}
-		fmt.Fprintf(a.out, "The node may be called by %s.\n", strings.Join(names, ", "))
+		fmt.Fprintf(a.Out, "The node may be called by %s.\n", strings.Join(names, ", "))
 	}
 	if len(r.GetIssued()) == 0 {
-		fmt.Fprintln(a.out, "Nobody has a certificate: make one with 'assay certs issue NAME --role ROLE'.")
+		fmt.Fprintln(a.Out, "Nobody has a certificate: make one with 'assay certs issue NAME --role ROLE'.")
 		return nil
 	}
-	fmt.Fprintln(a.out)
-	return a.table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tENDS\tSERIAL", func(w io.Writer) {
+	fmt.Fprintln(a.Out)
+	return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tENDS\tSERIAL", func(w io.Writer) {
 		for _, c := range r.GetIssued() {
 			end := ends(c.GetExpires().AsTime())
 			if c.GetRevoked() != nil {
 				end = "revoked"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", c.GetName(), c.GetRole(), dash(strings.Join(c.GetLines(), ", ")), dash(c.GetStation()), dash(c.GetCamera()),
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", c.GetName(), c.GetRole(), cli.Dash(strings.Join(c.GetLines(), ", ")), cli.Dash(c.GetStation()), cli.Dash(c.GetCamera()),
 				c.GetCreated().AsTime().Format("2006-01-02 15:04"), end, c.GetSerial())
 		}
 	})
@@ -124,7 +126,7 @@ func (a *app) issueCertCommand() *cobra.Command {
 			"trust to know the node.\n\n" + asksOnly,
 		Example: "  assay certs issue top --role camera --line L3             # top.crt, top.key, top.ca.crt\n" +
 			"  assay certs issue node2 --role node --host 10.0.0.6",
-		Args: args(1, 1, "the name of who gets it"),
+		Args: cli.Args(1, 1, "the name of who gets it"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			want.Name = args[0]
 			if expires != "" {
@@ -151,7 +153,7 @@ func (a *app) issueCertCommand() *cobra.Command {
 						return fmt.Errorf("%w: revoke the certificate with 'assay certs revoke %s', and make another", err, want.GetName())
 					}
 				}
-				fmt.Fprintf(a.out, "Wrote %s. The key is a secret: bring it to its place, and keep no copy.\n", strings.Join(files, ", "))
+				fmt.Fprintf(a.Out, "Wrote %s. The key is a secret: bring it to its place, and keep no copy.\n", strings.Join(files, ", "))
 				return nil
 			})
 		},
@@ -171,12 +173,12 @@ func (a *app) revokeCertCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke NAME|SERIAL",
 		Short: "End all certificates of a name or the one with a serial number, and every call that goes by them",
-		Args:  args(1, 1, "the name of who has it, or its serial number"),
+		Args:  cli.Args(1, 1, "the name of who has it, or its serial number"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withCertificates(cmd, "revoke a certificate", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				_, err := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: args[0]})
 				if err == nil {
-					fmt.Fprintf(a.out, "Revoked: %s.\n", args[0])
+					fmt.Fprintf(a.Out, "Revoked: %s.\n", args[0])
 				}
 				return err
 			})
@@ -189,12 +191,12 @@ func (a *app) exportCACommand() *cobra.Command {
 		Use:     "export",
 		Short:   "Print what callers must trust to know the node, as PEM",
 		Example: "  assay certs export > ca.crt",
-		Args:    args(0, 0, "none"),
+		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCertificates(cmd, "export the CA", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				resp, err := c.ListCertificates(ctx, &assayv1.ListCertificatesRequest{})
 				if err == nil {
-					fmt.Fprint(a.out, resp.GetCa())
+					fmt.Fprint(a.Out, resp.GetCa())
 				}
 				return err
 			})
@@ -209,12 +211,12 @@ func (a *app) replaceCACommand() *cobra.Command {
 		Short: "Make a new CA, because somebody may have the old one's key",
 		Long: "Make a new CA, because somebody may have the old one's key. For the time of the overlap both count: give each caller a new credential\n" +
 			"meanwhile.\n\n" + asksOnly,
-		Args: args(0, 0, "none"),
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCertificates(cmd, "replace the CA", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
 				if err == nil {
-					fmt.Fprintf(a.out, "There is a new CA. Callers who know only the old one are let in until %s.\n", time.Now().Add(overlap).Format("2006-01-02 15:04"))
+					fmt.Fprintf(a.Out, "There is a new CA. Callers who know only the old one are let in until %s.\n", time.Now().Add(overlap).Format("2006-01-02 15:04"))
 				}
 				return err
 			})

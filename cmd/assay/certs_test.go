@@ -49,7 +49,7 @@ func TestCertsAreMadeShownAndRevoked(t *testing.T) {
 		t.Error("the CA was not replaced")
 	}
 
-	out, errs, status := assay(t, nil, "--addr", n.grpc, "certs", "show")
+	out, errs, status := assay(t, nil, "--addr", n.GRPC, "certs", "show")
 	if status != 1 {
 		t.Errorf("without the right: exit status %d, want 1\n%s", status, out)
 	}

@@ -10,6 +10,8 @@ import (
 
 	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) clusterCommand() *cobra.Command {
@@ -21,21 +23,21 @@ func (a *app) clusterCommand() *cobra.Command {
 			"The second table shows which recipes each can judge. A frame is shared only by nodes that have the same recipe and model.\n\n" +
 			"Exit status: 0 the node answered, 3 something keeps nodes apart or they differ, 1 an error, 2 wrong usage.",
 		Example: "  assay cluster\n  assay --addr 10.0.0.5:7070 cluster --json",
-		Args:    args(0, 0, "none"),
+		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
 			if err != nil {
-				return a.explain("list the cluster's members", err)
+				return a.Explain("list the cluster's members", err)
 			}
-			if a.json {
-				err = a.printProto(resp)
+			if a.JSON {
+				err = a.PrintProto(resp)
 			} else {
 				err = a.describeCluster(resp)
 			}
@@ -43,7 +45,7 @@ func (a *app) clusterCommand() *cobra.Command {
 				return err
 			}
 			if w := append(resp.GetWarnings(), resp.GetDifferences()...); len(w) > 0 {
-				return &notWell{strings.Join(w, "; ")}
+				return &cli.CheckError{Reason: strings.Join(w, "; ")}
 			}
 			return nil
 		},
@@ -53,7 +55,7 @@ func (a *app) clusterCommand() *cobra.Command {
 		Short: "Print a file by which one new node may join, within an hour",
 		Long: "Print a file by which one new node may join, once, within an hour: 'assayd join FILE' takes it there. It is a secret. This is an admin's,\n" +
 			"as 'assay keys' is.\n\n" + asksOnly,
-		Args: args(0, 0, "none"),
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withAccess(cmd, "invite a node", func(ctx context.Context, c assayv1.AccessServiceClient) error {
 				resp, err := c.Invite(ctx, &assayv1.InviteRequest{})
@@ -76,17 +78,17 @@ func (a *app) forgetCommand() *cobra.Command {
 			"Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL was only on that node passes\n" +
 			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + asksOnly,
 		Example: "  assay cluster forget node-b\n  assay cluster forget line-1/aoi/top",
-		Args:    args(1, 1, "a node or a camera"),
+		Args:    cli.Args(1, 1, "a node or a camera"),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return with(a, cmd, "forget "+names[0], assayv1.NewClusterServiceClient, func(ctx context.Context, c assayv1.ClusterServiceClient) error {
 				resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0]})
 				switch {
 				case err != nil:
 					return err
-				case a.json:
-					return a.printProto(resp)
+				case a.JSON:
+					return a.PrintProto(resp)
 				}
-				fmt.Fprintf(a.out, "Forgot %s: no part waits for it any more.\n", names[0])
+				fmt.Fprintf(a.Out, "Forgot %s: no part waits for it any more.\n", names[0])
 				return nil
 			})
 		},
@@ -94,7 +96,7 @@ func (a *app) forgetCommand() *cobra.Command {
 }
 
 func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {
-	cols := []column{{name: "NODE", width: 30}, {name: "ADDRESS"}, {name: "VERSION", drop: 2}, {name: "STATE"}, {name: "WAITING"}, {name: "IN FLIGHT", drop: 1}, {name: "THREADS", drop: 3}, {name: "WAIT"}}
+	cols := []cli.Column{{Name: "NODE", Width: 30}, {Name: "ADDRESS"}, {Name: "VERSION", Drop: 2}, {Name: "STATE"}, {Name: "WAITING"}, {Name: "IN FLIGHT", Drop: 1}, {Name: "THREADS", Drop: 3}, {Name: "WAIT"}}
 	var rows [][]string
 	for _, m := range resp.GetMembers() {
 		state := "up"
@@ -107,19 +109,19 @@ func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {
 		}
 		rows = append(rows, row)
 	}
-	if err := a.printGrid(cols, rows); err != nil {
+	if err := a.PrintGrid(cols, rows); err != nil {
 		return err
 	}
-	fmt.Fprintln(a.out)
+	fmt.Fprintln(a.Out)
 	rows = nil
 	for _, m := range resp.GetMembers() {
-		rows = append(rows, []string{m.GetName(), dash(strings.Join(m.GetReady(), ", "))})
+		rows = append(rows, []string{m.GetName(), cli.Dash(strings.Join(m.GetReady(), ", "))})
 	}
-	if err := a.printGrid([]column{{name: "NODE", width: 30}, {name: "READY"}}, rows); err != nil {
+	if err := a.PrintGrid([]cli.Column{{Name: "NODE", Width: 30}, {Name: "READY"}}, rows); err != nil {
 		return err
 	}
 	if len(rows) == 1 && len(resp.GetWarnings()) == 0 {
-		_, err := fmt.Fprintln(a.out, "\nThe node is alone. Name the others in its cluster.join, and in theirs.")
+		_, err := fmt.Fprintln(a.Out, "\nThe node is alone. Name the others in its cluster.join, and in theirs.")
 		return err
 	}
 	return nil

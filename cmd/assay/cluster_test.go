@@ -9,6 +9,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func TestClusterTable(t *testing.T) {
@@ -16,7 +18,7 @@ func TestClusterTable(t *testing.T) {
 	a := &assayv1.Member{Name: "line3-node1", Grpc: "10.0.0.5:7070", Version: "0.1.0", Load: busy, Ready: []string{"board by pcb-pair@2"}}
 	b := &assayv1.Member{Name: "line3-node2", Grpc: "10.0.0.6:7070", Version: "0.2.0", Draining: true}
 	var out bytes.Buffer
-	if err := (&app{out: &out}).describeCluster(&assayv1.ListMembersResponse{Members: []*assayv1.Member{a, b}}); err != nil {
+	if err := (&app{cli.App{Out: &out}}).describeCluster(&assayv1.ListMembersResponse{Members: []*assayv1.Member{a, b}}); err != nil {
 		t.Fatal(err)
 	}
 	want := `NODE         ADDRESS        VERSION  STATE     WAITING  IN FLIGHT  THREADS  WAIT
@@ -31,7 +33,7 @@ line3-node2  -
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	out.Reset()
-	if err := (&app{out: &out}).describeCluster(&assayv1.ListMembersResponse{Members: []*assayv1.Member{a}}); err != nil || !strings.Contains(out.String(), "cluster.join") {
+	if err := (&app{cli.App{Out: &out}}).describeCluster(&assayv1.ListMembersResponse{Members: []*assayv1.Member{a}}); err != nil || !strings.Contains(out.String(), "cluster.join") {
 		t.Errorf("a node alone: got %v\n%s", err, out.String())
 	}
 }

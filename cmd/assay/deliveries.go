@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -25,18 +26,18 @@ func (a *app) deliveriesCommand() *cobra.Command {
 		Long: "Show who is told of parts (delivery.webhooks in the node's configuration), how far behind each is, and what it refused.\n" +
 			"With --replay NAME --from TIME parts that had a frame at that time or later are sent to it again.\n\n" + asksOnly,
 		Example: "  assay deliveries\n  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
-		Args:    args(0, 0, "none"),
+		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (replay == "") != (from == "") {
 				return fmt.Errorf("%w: --replay and --from belong together: who, and from when on", errUsage)
 			}
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
 			client := assayv1.NewPartServiceClient(conn)
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			if replay != "" {
 				at, err := parseTime("from", from)
@@ -44,14 +45,14 @@ func (a *app) deliveriesCommand() *cobra.Command {
 					return err
 				}
 				if _, err := client.Replay(ctx, &assayv1.ReplayRequest{Name: replay, From: at}); err != nil {
-					return a.explain("send again", err)
+					return a.Explain("send again", err)
 				}
-				fmt.Fprintf(a.out, "Parts since %s are sent to %s again.\n", from, replay)
+				fmt.Fprintf(a.Out, "Parts since %s are sent to %s again.\n", from, replay)
 				return nil
 			}
 			resp, err := client.ListDeliveries(ctx, &assayv1.ListDeliveriesRequest{})
 			if err != nil {
-				return a.explain("list deliveries", err)
+				return a.Explain("list deliveries", err)
 			}
 			return a.listDeliveries(resp)
 		},
@@ -62,16 +63,16 @@ func (a *app) deliveriesCommand() *cobra.Command {
 }
 
 func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
-	if a.json {
+	if a.JSON {
 		for _, d := range resp.GetDeliveries() {
-			if err := a.printProto(d); err != nil {
+			if err := a.PrintProto(d); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	if len(resp.GetDeliveries()) == 0 {
-		fmt.Fprintln(a.out, "Nobody is told of parts: name a receiver in delivery.webhooks of the node's configuration.")
+		fmt.Fprintln(a.Out, "Nobody is told of parts: name a receiver in delivery.webhooks of the node's configuration.")
 		return nil
 	}
 	var cells [][]string
@@ -82,12 +83,12 @@ func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
 		}
 		cells = append(cells, []string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state})
 	}
-	if err := a.printGrid([]column{{name: "WEBHOOK"}, {name: "BEHIND"}, {name: "REFUSED"}, {name: "URL"}, {name: "STATE", width: lastColumn}}, cells); err != nil {
+	if err := a.PrintGrid([]cli.Column{{Name: "WEBHOOK"}, {Name: "BEHIND"}, {Name: "REFUSED"}, {Name: "URL"}, {Name: "STATE", Width: cli.LastColumn}}, cells); err != nil {
 		return err
 	}
 	for _, d := range resp.GetDeliveries() {
 		for _, r := range d.GetLatestRefused() {
-			fmt.Fprintf(a.out, "%s refused part %s, revision %d, at %s: %s\n", d.GetName(), r.GetId(), r.GetRevision(), timeOf(r.GetAt()), plain(r.GetError()))
+			fmt.Fprintf(a.Out, "%s refused part %s, revision %d, at %s: %s\n", d.GetName(), r.GetId(), r.GetRevision(), timeOf(r.GetAt()), cli.Plain(r.GetError()))
 		}
 	}
 	return nil
@@ -106,7 +107,7 @@ func (a *app) receiveCommand() *cobra.Command {
 		Example: "  (umask 077; openssl rand -base64 32 > mes.secret)\n" +
 			"  assay receive --secret-file mes.secret &\n" +
 			"  assayd --set 'delivery.webhooks=[{name: mes, url: \"http://127.0.0.1:7073/\", secret_file: mes.secret}]'",
-		Args: args(0, 0, "none"),
+		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {
 				return fmt.Errorf("%w: --secret-file names the file that the node's configuration names too: give it", errUsage)
@@ -134,10 +135,10 @@ func (a *app) receiveCommand() *cobra.Command {
 
 // received prints a message.
 func (a *app) received(id string, p *assayv1.Part) error {
-	if a.json {
-		return a.printProto(p)
+	if a.JSON {
+		return a.PrintProto(p)
 	}
-	_, err := fmt.Fprintf(a.out, "%s  %s %s  %s/%s run %d: %s\n", id, dash(plain(p.GetSerial())), verdictName(p.GetVerdict()), p.GetLine(), p.GetStation(), p.GetRun(), viewsOf(p))
+	_, err := fmt.Fprintf(a.Out, "%s  %s %s  %s/%s run %d: %s\n", id, cli.Dash(cli.Plain(p.GetSerial())), verdictName(p.GetVerdict()), p.GetLine(), p.GetStation(), p.GetRun(), viewsOf(p))
 	return err
 }
 

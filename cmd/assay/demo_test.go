@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -15,9 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
 )
 
 // patience is how long something may take that must happen: no test measures by it.
@@ -129,7 +127,7 @@ func TestEverybodyIsToldWhyTheNodeIsNotReady(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writeDemoRecipe(filepath.Join(dir, "recipes"), series); err != nil {
+	if err := series.WriteRecipe(filepath.Join(dir, "recipes"), "demo-board", 2*time.Second); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.CopyFS(damaged, os.DirFS(blind(t))); err != nil {
@@ -139,26 +137,26 @@ func TestEverybodyIsToldWhyTheNodeIsNotReady(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("ASSAYD_MODELS__DIR", damaged)
-	n, err := launchNode(filepath.Join(bin, "assayd"), dir)
+	n, err := childnode.Launch(filepath.Join(bin, "assayd"), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
-	err = n.ready(t.Context(), func(what string) { t.Log(what) })
+	t.Cleanup(n.Stop)
+	err = n.WaitReady(t.Context(), func(what string) { t.Log(what) })
 	if err == nil {
 		t.Fatal("the node is ready without its model")
 	}
 	told := map[string]string{"demo": err.Error()}
-	_, errs, status := assay(t, nil, "--addr", n.grpc, "status")
+	_, errs, status := assay(t, nil, "--addr", n.GRPC, "status")
 	if told["status"] = errs; status != 3 {
 		t.Errorf("status: exit status %d, want 3", status)
 	}
-	_, errs, status = assay(t, nil, "--addr", n.grpc, "stream", "-r", "demo-board", "--boards", "1")
+	_, errs, status = assay(t, nil, "--addr", n.GRPC, "stream", "-r", "demo-board", "--boards", "1")
 	if told["stream"] = errs; status != 1 {
 		t.Errorf("stream: exit status %d, want 1", status)
 	}
 	for _, page := range []string{"/readyz", "/v1/models"} {
-		resp, err := http.Get("http://" + n.http + page)
+		resp, err := http.Get("http://" + n.HTTP + page)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,89 +172,6 @@ func TestEverybodyIsToldWhyTheNodeIsNotReady(t *testing.T) {
 			t.Errorf("%s says %q, want that pcb-pair@2 is damaged, and not twice that it is not ready", who, text)
 		}
 	}
-}
-
-// A board that was not judged in time says nothing about what the model finds.
-func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
-	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, 20))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer source.Close()
-	for _, c := range []struct {
-		name   string
-		judged func(board int) bool
-		finds  bool
-		wants  []string // of what is printed and what is not well
-		not    string
-	}{
-		{"all found", func(int) bool { return true }, true, []string{"(100.00 %)"}, "Nobody looked"},
-		{"half not judged", func(i int) bool { return i%2 == 0 }, true, []string{"(100.00 %)", "Nobody looked for", "10 of 20 frames were judged"}, "were found, want"},
-		{"none judged", func(int) bool { return false }, true, []string{"0 of 20 frames were judged"}, "Agreement"},
-		{"none found", func(int) bool { return true }, false, []string{"only 0", "want at least 80 %"}, "Nobody looked"},
-	} {
-		var out strings.Builder
-		sum, score := newTally(), demoScore{}
-		for i := range source.Len() {
-			board, err := source.Series().Board(i)
-			if err != nil {
-				t.Fatal(err)
-			}
-			o := camera.Outcome{Verdict: inspection.Review, Reason: inspection.ReasonDeadline, Recorded: true, FellBack: true}
-			if c.judged(i) {
-				o = judgedAfter(time.Second)
-				for _, d := range board.Defects {
-					if b := d.Box; c.finds {
-						o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{Class: d.Class, Score: 1, Called: true,
-							Box: inspection.Box{X1: float64(b.Min.X), Y1: float64(b.Min.Y), X2: float64(b.Max.X), Y2: float64(b.Max.Y)}})
-					}
-				}
-			}
-			sum.add(o)
-			score.add(board.Defects, nil, o)
-		}
-		bad, err := score.verdict(&out, sum)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if bad != nil {
-			out.WriteString(bad.Error())
-		}
-		contains(t, out.String(), c.wants...)
-		if strings.Contains(out.String(), c.not) {
-			t.Errorf("%s: got %q, which must not say %q", c.name, out.String(), c.not)
-		}
-	}
-}
-
-// Dust that is called is a false call, and no defect that was found.
-func TestACalledMarkIsAFalseCall(t *testing.T) {
-	series := synthetic.DefaultSeries(synthetic.SetDemo)
-	series.Spec.Marks, series.GoodPercent = demoMarks, 100
-	boards, err := synthetic.NewSeries(series)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	sum, score, marks := newTally(), demoScore{}, 0
-	for i := range 20 {
-		board, err := boards.Board(i)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o := judgedAfter(time.Second)
-		for _, m := range board.Marks {
-			marks++
-			o.Answer.Judgement.Defects = append(o.Answer.Judgement.Defects, inspection.Defect{Class: synthetic.Copper, Score: 1, Called: true,
-				Box: inspection.Box{X1: float64(m.Box.Min.X), Y1: float64(m.Box.Min.Y), X2: float64(m.Box.Max.X), Y2: float64(m.Box.Max.Y)}})
-		}
-		sum.add(o)
-		score.add(board.Defects, board.Marks, o)
-	}
-	if _, err := score.verdict(&out, sum); err != nil || marks == 0 {
-		t.Fatalf("got %v with %d marks", err, marks)
-	}
-	contains(t, out.String(), "0 of 0 defects found", fmt.Sprintf("%d called that are none", marks), fmt.Sprintf("%d of these false calls", marks))
 }
 
 // What is learned from good pictures alone holds back defective parts, and the whole way there works as it is typed.

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/cmd/assay/chart"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	"github.com/assay-vision/assay/cmd/assay/picture"
 	"github.com/assay-vision/assay/inspection"
@@ -65,11 +66,11 @@ func (a *app) frameOf(ctx context.Context, client assayv1.ResultServiceClient, i
 }
 
 func (a *app) withImage(ctx context.Context, client assayv1.ResultServiceClient, id string) (*assayv1.GetResultResponse, error) {
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: id, WithImage: true}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
-		return nil, a.explain("get the image of result "+id, err)
+		return nil, a.Explain("get the image of result "+id, err)
 	}
 	return resp, nil
 }

@@ -15,13 +15,14 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // evalOptions are eval's flags.
 type evalOptions struct {
-	camera          cameraFlags
+	camera          cli.CameraFlags
 	task, normal    string
 	view, reference string // of pictures that state none
 	ious            []float64
@@ -53,7 +54,7 @@ func (a *app) evalCommand() *cobra.Command {
 			"  assay eval --recipe steel --report steel.json --plot confusion.png my-classes/\n" +
 			"  assay eval --recipe tiles --normal MT_Free my-tiles/\n" +
 			"  assay eval --recipe my-product --report-at 0.05 --json my-set/annotations.json",
-		Args: args(1, 1, "the set: a JSON file or a folder"),
+		Args: cli.Args(1, 1, "the set: a JSON file or a folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.ownFloor = !cmd.Flags().Changed("report-at")
 			if err := o.check(); err != nil {
@@ -63,7 +64,7 @@ func (a *app) evalCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	o.camera.register(f, "eval")
+	o.camera.Register(f, "eval")
 	f.StringVar(&o.task, "task", "", "detect, classify or anomaly (default: by the set's form, and a folder by the model's task)")
 	f.StringVar(&o.normal, "normal", "", "anomaly: the folder of normal pictures (default: "+strings.Join(eval.DefaultNormal(), " or ")+")")
 	f.StringVar(&o.view, "view", "", "view of pictures that state none")
@@ -78,7 +79,7 @@ func (a *app) evalCommand() *cobra.Command {
 }
 
 func (o evalOptions) check() error {
-	if o.camera.recipe == "" {
+	if o.camera.Recipe == "" {
 		return fmt.Errorf("%w: --recipe is required", errUsage)
 	}
 	for _, iou := range o.ious {
@@ -110,7 +111,7 @@ type evalRun struct {
 	model  *assayv1.ModelRef
 	recipe *assayv1.RecipeRef
 	raw    *assayv1.ProfileModelResponse // nil: it could not be had
-	sum    *tally
+	sum    *cli.Tally
 }
 
 // figures are what one task measures.
@@ -126,7 +127,7 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 	if err != nil {
 		return err
 	}
-	conn, err := a.dial()
+	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}
@@ -139,14 +140,14 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 		o.reportAt = run.floor
 	}
 	for _, note := range run.set.Notes {
-		fmt.Fprintln(os.Stderr, "assay:", plain(note))
+		fmt.Fprintln(os.Stderr, "assay:", cli.Plain(note))
 	}
-	s, err := a.open(ctx, o.camera, nil)
+	s, err := a.OpenStream(ctx, o.camera, nil)
 	if err != nil {
 		return err
 	}
 	sent, sum, err := a.sendSet(ctx, s, run.set, o)
-	if err := errors.Join(err, closeStream(ctx, s, 30*time.Second)); err != nil {
+	if err := errors.Join(err, cli.CloseStream(ctx, s, 30*time.Second)); err != nil {
 		return err
 	}
 	run.sum = sum
@@ -164,7 +165,7 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 		return err
 	}
 	a.rawRate(ctx, conn, run)
-	return errors.Join(a.reportEval(o, run, f), sum.verdict())
+	return errors.Join(a.reportEval(o, run, f), sum.Check())
 }
 
 // prepareEval holds the set against the recipe and its model, before a picture is sent.
@@ -195,12 +196,12 @@ func (a *app) prepareEval(ctx context.Context, conn *grpc.ClientConn, o evalOpti
 
 // checkRecipe refuses a recipe that is not ready. The run gets the recipe's model and floor.
 func (a *app) checkRecipe(ctx context.Context, conn *grpc.ClientConn, o evalOptions, run *evalRun) error {
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
-	recipe := o.camera.recipe
+	recipe := o.camera.Recipe
 	resp, err := assayv1.NewRecipeServiceClient(conn).GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: recipe})
 	if err != nil {
-		return a.explain("get recipe "+recipe, err)
+		return a.Explain("get recipe "+recipe, err)
 	}
 	r := resp.GetRecipe()
 	if !r.GetReady() {
@@ -220,11 +221,11 @@ func (r *evalRun) checkFloor(reportAt float64) error {
 
 // modelOf reads the model that the run's recipe names.
 func (a *app) modelOf(ctx context.Context, conn *grpc.ClientConn, run *evalRun) (*assayv1.Model, error) {
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := assayv1.NewModelServiceClient(conn).GetModel(ctx, &assayv1.GetModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {
-		return nil, a.explain("get model "+run.model.GetName(), err)
+		return nil, a.Explain("get model "+run.model.GetName(), err)
 	}
 	return resp.GetModel(), nil
 }
@@ -264,7 +265,7 @@ func (a *app) rawRate(ctx context.Context, conn *grpc.ClientConn, run *evalRun) 
 	defer cancel()
 	p, err := assayv1.NewModelServiceClient(conn).ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "assay: the rate of ONNX Runtime alone is not known:", a.explain("profile model "+run.model.GetName(), err))
+		fmt.Fprintln(os.Stderr, "assay: the rate of ONNX Runtime alone is not known:", a.Explain("profile model "+run.model.GetName(), err))
 		return
 	}
 	run.raw = p
@@ -273,15 +274,15 @@ func (a *app) rawRate(ctx context.Context, conn *grpc.ClientConn, run *evalRun) 
 // reportEval prints the figures and writes the files that are wanted.
 func (a *app) reportEval(o evalOptions, run *evalRun, f figures) error {
 	var errs []error
-	if a.json {
-		errs = append(errs, a.printJSON(run.json(f)))
+	if a.JSON {
+		errs = append(errs, a.PrintJSON(run.json(f)))
 	} else {
 		errs = append(errs, f.print(a))
-		fmt.Fprintln(a.out, run)
-		fmt.Fprintln(a.out, run.sum)
+		fmt.Fprintln(a.Out, run)
+		fmt.Fprintln(a.Out, run.sum)
 	}
 	if o.report != "" {
-		errs = append(errs, writeFile(o.report, func(w io.Writer) error { return (&app{out: w}).printJSON(run.json(f)) }))
+		errs = append(errs, writeFile(o.report, func(w io.Writer) error { return (&app{cli.App{Out: w}}).PrintJSON(run.json(f)) }))
 	}
 	if o.plot != "" {
 		title := fmt.Sprintf("%s@%s, recipe %s revision %d: ", run.model.GetName(), run.model.GetVersion(), run.recipe.GetName(), run.recipe.GetRevision())
@@ -340,11 +341,4 @@ func number(x float64) *float64 {
 		return nil
 	}
 	return &x
-}
-
-func percent(x float64) string {
-	if math.IsNaN(x) {
-		return "-"
-	}
-	return fmt.Sprintf("%.2f", 100*x)
 }

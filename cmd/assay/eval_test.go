@@ -16,6 +16,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -37,11 +39,11 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n, err := startNode(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) })
+	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
+	t.Cleanup(n.Stop)
 	for _, c := range []struct {
 		task, set string
 		args      []string
@@ -52,7 +54,7 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 		{"anomaly", "anomaly/images", []string{"--reference", "test-p00"}, []string{"IMAGE AUROC", "good (normal)", "no heatmap"}},
 	} {
 		report, plot := filepath.Join(dir, c.task+".json"), filepath.Join(dir, c.task+".png")
-		out, errs, status := assay(t, nil, append([]string{"--addr", n.grpc, "eval", "-r", "rendered-" + c.task, "--report", report, "--plot", plot, filepath.Join(dir, c.set)}, c.args...)...)
+		out, errs, status := assay(t, nil, append([]string{"--addr", n.GRPC, "eval", "-r", "rendered-" + c.task, "--report", report, "--plot", plot, filepath.Join(dir, c.set)}, c.args...)...)
 		if status != 0 {
 			t.Errorf("%s: exit status %d\n%s%s", c.task, status, out, errs)
 			continue
@@ -86,7 +88,7 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 		{"rendered-classify", "classify/images", []string{`class "rust"`, "pcb-pair@1 does not call", "name the set's folders"}},
 		{"rendered-anomaly", "anomaly/images", []string{"keeps candidates from 0.05", "--report-at"}},
 	} {
-		_, errs, status := assay(t, nil, "--addr", n.grpc, "eval", "-r", c.recipe, "--report-at", "0.01", filepath.Join(dir, c.set))
+		_, errs, status := assay(t, nil, "--addr", n.GRPC, "eval", "-r", c.recipe, "--report-at", "0.01", filepath.Join(dir, c.set))
 		if status != 1 {
 			t.Errorf("%s: exit status %d, want 1", c.recipe, status)
 		}
@@ -111,12 +113,12 @@ func TestEvalReadsAFolderAsTheModelDoes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n, err := startNode(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) })
+	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) })
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
-	_, errs, status := assay(t, nil, "--addr", n.grpc, "eval", "-r", "strip", filepath.Join(dir, "set"))
+	t.Cleanup(n.Stop)
+	_, errs, status := assay(t, nil, "--addr", n.GRPC, "eval", "-r", "strip", filepath.Join(dir, "set"))
 	if status != 1 {
 		t.Errorf("exit status %d, want 1", status)
 	}
@@ -249,7 +251,7 @@ func heatSet(t *testing.T) (eval.Set, *recorded) {
 func TestEvalAnomalyReadsHeatmaps(t *testing.T) {
 	set, rec := heatSet(t)
 	var out bytes.Buffer
-	a, run := &app{out: &out}, &evalRun{set: set}
+	a, run := &app{cli.App{Out: &out}}, &evalRun{set: set}
 	f, err := a.evalAnomaly(t.Context(), rec, run, 0.01)
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/assay-vision/assay/cmd/assay/chart"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -16,7 +17,7 @@ type anomalyFigures struct{ eval.AnomalyReport }
 
 func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floor float64) (figures, error) {
 	var found []eval.Scored
-	bar := progress(len(run.set.Images), "read")
+	bar := cli.Progress(len(run.set.Images), "read")
 	err := a.eachResult(ctx, rec, run, func(image int, r *assayv1.Result, j *assayv1.Judgement) (err error) {
 		_ = bar.Add(1)
 		if j == nil {
@@ -36,7 +37,7 @@ func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floo
 	if err != nil {
 		return nil, err
 	}
-	pixels := progress(len(found), "pixels")
+	pixels := cli.Progress(len(found), "pixels")
 	report, err := eval.EvaluateAnomaly(run.set, found, func() { _ = pixels.Add(1) })
 	_ = pixels.Finish()
 	return anomalyFigures{report}, err
@@ -44,11 +45,11 @@ func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floo
 
 // heatmap reads one result in full, for a list may leave heatmaps out. It is nil where the model gave none.
 func (a *app) heatmap(ctx context.Context, client assayv1.ResultServiceClient, r *assayv1.Result) (*inspection.Heatmap, error) {
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: r.GetId()})
 	if err != nil {
-		return nil, a.explain("read result "+r.GetId(), err)
+		return nil, a.Explain("read result "+r.GetId(), err)
 	}
 	h := modelJudgement(resp.GetResult()).GetHeatmap()
 	if h == nil {
@@ -60,9 +61,9 @@ func (a *app) heatmap(ctx context.Context, client assayv1.ResultServiceClient, r
 }
 
 func (f anomalyFigures) print(a *app) error {
-	err := a.table("KIND\tPICTURES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
+	err := a.Table("KIND\tPICTURES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
 		for _, k := range append(f.Kinds[:len(f.Kinds):len(f.Kinds)], f.All) {
-			name := plain(k.Kind)
+			name := cli.Plain(k.Kind)
 			if k.Kind == "" {
 				name = "all"
 			}
@@ -70,20 +71,20 @@ func (f anomalyFigures) print(a *app) error {
 			if f.NoPixels == "" {
 				defects = fmt.Sprint(k.Defects)
 			}
-			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, k.Pictures, percent(k.Image.Area), percent(k.Pixel.Area), percent(k.AUPRO), defects, k.Called)
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, k.Pictures, cli.Percent(k.Image.Area), cli.Percent(k.Pixel.Area), cli.Percent(k.AUPRO), defects, k.Called)
 		}
-		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", plain(f.Normal.Kind), f.Normal.Pictures, f.Normal.Called)
+		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Plain(f.Normal.Kind), f.Normal.Pictures, f.Normal.Called)
 	})
-	fmt.Fprintf(a.out, "Each kind is held against the normal pictures. What the recipe did not let pass is called: precision %s, recall %s, F %s.\n",
-		percent(f.Precision()), percent(f.Recall()), percent(f.F()))
+	fmt.Fprintf(a.Out, "Each kind is held against the normal pictures. What the recipe did not let pass is called: precision %s, recall %s, F %s.\n",
+		cli.Percent(f.Precision()), cli.Percent(f.Recall()), cli.Percent(f.F()))
 	if f.Unjudged > 0 {
-		fmt.Fprintf(a.out, "%d pictures were not judged by the model and are in none of these figures.\n", f.Unjudged)
+		fmt.Fprintf(a.Out, "%d pictures were not judged by the model and are in none of these figures.\n", f.Unjudged)
 	}
 	if f.NoPixels != "" {
-		fmt.Fprintf(a.out, "Pixels are not measured: %s.\n", f.NoPixels)
+		fmt.Fprintf(a.Out, "Pixels are not measured: %s.\n", f.NoPixels)
 		return err
 	}
-	fmt.Fprintf(a.out, "Pixels: heatmaps of up to %dx%d px and 8 bits, laid over the frames, %d steps of score from %g to %g; AUROC is exact to %.1g. AUPRO is up to 30 %% false pixels.\n",
+	fmt.Fprintf(a.Out, "Pixels: heatmaps of up to %dx%d px and 8 bits, laid over the frames, %d steps of score from %g to %g; AUROC is exact to %.1g. AUPRO is up to 30 %% false pixels.\n",
 		f.MapWidth, f.MapHeight, f.Levels, f.Low, f.High, f.All.PixelError)
 	return err
 }
@@ -113,7 +114,7 @@ func (f anomalyFigures) json() map[string]any {
 func (f anomalyFigures) plot(w io.Writer, title string) error {
 	var lines []chart.Line
 	add := func(name string, r eval.ROC) {
-		l := chart.Line{Name: fmt.Sprintf("%s, AUROC %s", name, percent(r.Area))}
+		l := chart.Line{Name: fmt.Sprintf("%s, AUROC %s", name, cli.Percent(r.Area))}
 		for _, p := range thinned(r.Points) {
 			l.X, l.Y = append(l.X, p.FalseRate), append(l.Y, p.TrueRate)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/assay-vision/assay/cmd/assay/chart"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -43,16 +44,16 @@ func (a *app) evalClasses(ctx context.Context, rec *recorded, run *evalRun) (fig
 const widestMatrix = 20
 
 func (f classFigures) print(a *app) error {
-	err := a.table("CLASS\tPICTURES\tPRECISION\tRECALL\tF1\tRIGHT\tFALSE\tMISSED", func(w io.Writer) {
+	err := a.Table("CLASS\tPICTURES\tPRECISION\tRECALL\tF1\tRIGHT\tFALSE\tMISSED", func(w io.Writer) {
 		row := func(name string, pictures int, precision, recall, f1 float64, c eval.Counts) {
-			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", name, pictures, percent(precision), percent(recall), percent(f1), c.Right, c.Wrong, c.Missed)
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", name, pictures, cli.Percent(precision), cli.Percent(recall), cli.Percent(f1), c.Right, c.Wrong, c.Missed)
 		}
 		for i, class := range f.Classes {
 			c := f.Of(i)
-			row(fmt.Sprintf("%d %s", i+1, plain(class)), f.Pictures(i), c.Precision(), c.Recall(), c.F(), c)
+			row(fmt.Sprintf("%d %s", i+1, cli.Plain(class)), f.Pictures(i), c.Precision(), c.Recall(), c.F(), c)
 		}
 	})
-	fmt.Fprintf(a.out, "Accuracy %s %%, macro F1 %s %% of %d pictures.\n\n", percent(f.Accuracy()), percent(f.MacroF1()), f.pictures())
+	fmt.Fprintf(a.Out, "Accuracy %s %%, macro F1 %s %% of %d pictures.\n\n", cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1()), f.pictures())
 	if err != nil || len(f.Classes) > widestMatrix {
 		return err
 	}
@@ -60,9 +61,9 @@ func (f classFigures) print(a *app) error {
 	for i := range f.Classes {
 		head += fmt.Sprintf("\t%d", i+1)
 	}
-	return a.table(head+"\t"+noClass, func(w io.Writer) {
+	return a.Table(head+"\t"+noClass, func(w io.Writer) {
 		for i, class := range f.Classes {
-			fmt.Fprintf(w, "%d %s", i+1, plain(class))
+			fmt.Fprintf(w, "%d %s", i+1, cli.Plain(class))
 			for _, n := range f.Counts[i] {
 				fmt.Fprintf(w, "\t%d", n)
 			}
@@ -91,6 +92,6 @@ func (f classFigures) json() map[string]any {
 }
 
 func (f classFigures) plot(w io.Writer, title string) error {
-	return chart.Matrix(w, fmt.Sprintf("%saccuracy %s %%, macro F1 %s %%", title, percent(f.Accuracy()), percent(f.MacroF1())),
+	return chart.Matrix(w, fmt.Sprintf("%saccuracy %s %%, macro F1 %s %%", title, cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1())),
 		f.Classes, append(append([]string{}, f.Classes...), noClass), f.Counts)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/assay-vision/assay/cmd/assay/chart"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -57,20 +58,20 @@ func (f boxFigures) print(a *app) error {
 		head += fmt.Sprintf("\tAP@%g", r.IoU)
 	}
 	first := f.reports[0]
-	err := a.table(head+"\tTRUTHS\tPRECISION\tRECALL\tF\tFOUND\tFALSE\tMISSED", func(w io.Writer) {
+	err := a.Table(head+"\tTRUTHS\tPRECISION\tRECALL\tF\tFOUND\tFALSE\tMISSED", func(w io.Writer) {
 		row := func(name string, ap func(eval.Report) float64, truths int, c eval.Counts) {
 			fmt.Fprint(w, name)
 			for _, r := range f.reports {
-				fmt.Fprint(w, "\t", percent(ap(r)))
+				fmt.Fprint(w, "\t", cli.Percent(ap(r)))
 			}
-			fmt.Fprintf(w, "\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", truths, percent(c.Precision()), percent(c.Recall()), percent(c.F()), c.Right, c.Wrong, c.Missed)
+			fmt.Fprintf(w, "\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", truths, cli.Percent(c.Precision()), cli.Percent(c.Recall()), cli.Percent(c.F()), c.Right, c.Wrong, c.Missed)
 		}
 		for i, c := range first.Classes {
-			row(plain(c.Class), func(r eval.Report) float64 { return r.Classes[i].AP }, c.Truths, c.Counts)
+			row(cli.Plain(c.Class), func(r eval.Report) float64 { return r.Classes[i].AP }, c.Truths, c.Counts)
 		}
 		row("all (mean AP)", func(r eval.Report) float64 { return r.MeanAP }, first.Truths(), first.Total)
 	})
-	fmt.Fprintf(a.out, "Precision, recall and F are at the recipe's reject_at, with an overlap above %g. AP counts candidates from a score of %g on.\n", first.IoU, f.from)
+	fmt.Fprintf(a.Out, "Precision, recall and F are at the recipe's reject_at, with an overlap above %g. AP counts candidates from a score of %g on.\n", first.IoU, f.from)
 	return err
 }
 
@@ -110,7 +111,7 @@ func (f boxFigures) plot(w io.Writer, title string) error {
 		if c.Truths == 0 {
 			continue
 		}
-		l := chart.Line{Name: fmt.Sprintf("%s, AP %s", c.Class, percent(c.AP))}
+		l := chart.Line{Name: fmt.Sprintf("%s, AP %s", c.Class, cli.Percent(c.AP))}
 		for _, p := range c.Curve {
 			l.X, l.Y = append(l.X, p.Recall), append(l.Y, p.Precision)
 		}
@@ -119,5 +120,5 @@ func (f boxFigures) plot(w io.Writer, title string) error {
 		}
 		lines = append(lines, l)
 	}
-	return chart.Curves(w, fmt.Sprintf("%smean AP %s at IoU %g; dots: the recipe's reject_at", title, percent(first.MeanAP), first.IoU), "recall", "precision", lines)
+	return chart.Curves(w, fmt.Sprintf("%smean AP %s at IoU %g; dots: the recipe's reject_at", title, cli.Percent(first.MeanAP), first.IoU), "recall", "precision", lines)
 }

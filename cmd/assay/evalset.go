@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/formats"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -54,13 +55,13 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 }
 
 // sendSet streams the set and returns the image index of each sent seq.
-func (a *app) sendSet(ctx context.Context, s *camera.Stream, set eval.Set, o evalOptions) (map[uint64]int, *tally, error) {
+func (a *app) sendSet(ctx context.Context, s *camera.Stream, set eval.Set, o evalOptions) (map[uint64]int, *cli.Tally, error) {
 	sent := map[uint64]int{}
-	sum := newTally()
-	bar := progress(len(set.Images), "eval")
+	sum := cli.NewTally()
+	bar := cli.Progress(len(set.Images), "eval")
 	err := s.Run(ctx, &setSource{set: set, view: o.view, reference: o.reference, wait: o.wait}, func(shot camera.Shot, o camera.Outcome) error {
 		_ = bar.Add(1)
-		sum.add(o)
+		sum.Add(o)
 		var image int
 		if _, err := fmt.Sscanf(o.Frame.Serial, "eval-%d", &image); err != nil {
 			return fmt.Errorf("picture %s came back with serial %q", shot.Name, o.Frame.Serial)
@@ -68,12 +69,12 @@ func (a *app) sendSet(ctx context.Context, s *camera.Stream, set eval.Set, o eva
 		sent[o.Frame.Key.Seq] = image
 		if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
 			_ = bar.Clear()
-			fmt.Fprintf(os.Stderr, "assay: %s was not judged by the model: %s %s\n", plain(shot.Name), o.Verdict, told(false, nil, string(o.Reason), outcomeWhy(o)))
+			fmt.Fprintf(os.Stderr, "assay: %s was not judged by the model: %s %s\n", cli.Plain(shot.Name), o.Verdict, cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)))
 		}
 		return nil
 	})
 	_ = bar.Finish()
-	sum.finish()
+	sum.Finish()
 	return sent, sum, err
 }
 
@@ -91,11 +92,11 @@ func (a *app) eachResult(ctx context.Context, rec *recorded, run *evalRun, each 
 	req := &assayv1.ListResultsRequest{PageSize: 200, Ascending: true, Filter: &assayv1.ResultFilter{Session: rec.session, Simulated: assayv1.Simulated_SIMULATED_ONLY}}
 	seen, first := 0, true
 	for {
-		page, cancel := call(ctx)
+		page, cancel := cli.CallContext(ctx)
 		resp, err := rec.client.ListResults(page, req)
 		cancel()
 		if err != nil {
-			return a.explain("read results", err)
+			return a.Explain("read results", err)
 		}
 		for _, r := range resp.GetResults() {
 			image, ok := rec.sent[r.GetKey().GetSeq()]

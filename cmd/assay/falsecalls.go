@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/picture"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -25,11 +26,11 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 	req := &assayv1.ListResultsRequest{Filter: filter, PageSize: 1000}
 	saved, gone, recipes := 0, 0, map[string]bool{}
 	for {
-		page, cancel := call(ctx)
+		page, cancel := cli.CallContext(ctx)
 		resp, err := client.ListResults(page, req)
 		cancel()
 		if err != nil {
-			return a.explain("list results", err)
+			return a.Explain("list results", err)
 		}
 		for _, r := range resp.GetResults() {
 			if !falselyCalled(r) {
@@ -45,8 +46,8 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 			}
 			saved++
 			recipes[r.GetFrame().GetRecipe()] = true
-			if a.json {
-				if err := a.printJSON(map[string]string{"id": r.GetId(), "file": file}); err != nil {
+			if a.JSON {
+				if err := a.PrintJSON(map[string]string{"id": r.GetId(), "file": file}); err != nil {
 					return err
 				}
 			}
@@ -55,22 +56,22 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 			break
 		}
 	}
-	if a.json {
+	if a.JSON {
 		return nil
 	}
 	if saved+gone == 0 {
-		fmt.Fprintln(a.out, "No called frame was found good by people. Let them say so on the node's page, and check the filters, such as --recipe.")
+		fmt.Fprintln(a.Out, "No called frame was found good by people. Let them say so on the node's page, and check the filters, such as --recipe.")
 		return nil
 	}
-	fmt.Fprintf(a.out, "%d frames that were called and found good by people lie in %s.\n", saved, dir)
+	fmt.Fprintf(a.Out, "%d frames that were called and found good by people lie in %s.\n", saved, dir)
 	if gone > 0 {
-		fmt.Fprintf(a.out, "%d more have no image any more.\n", gone)
+		fmt.Fprintf(a.Out, "%d more have no image any more.\n", gone)
 	}
 	switch {
 	case len(recipes) > 1:
-		fmt.Fprintln(a.out, "They are of several recipes: take those of one with --recipe, into a folder of its own, before a model learns from them.")
+		fmt.Fprintln(a.Out, "They are of several recipes: take those of one with --recipe, into a folder of its own, before a model learns from them.")
 	case saved > 0:
-		fmt.Fprintln(a.out, "A model that was made by 'assayd teach' learns from them with --add: docs/teach.md.")
+		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with --add: docs/teach.md.")
 	}
 	return nil
 }

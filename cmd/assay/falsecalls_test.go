@@ -39,10 +39,10 @@ func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "frames.csv"), []byte(frames), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, errs, status := assay(t, nil, "--addr", n.grpc, "stream", "-r", "demo-board", dir); status != 0 {
+	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "-r", "demo-board", dir); status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
-	conn, err := proto.Connect(n.grpc)
+	conn, err := proto.Connect(n.GRPC)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 		t.Fatal(err)
 	}
 	good := filepath.Join(t.TempDir(), "good")
-	out, errs, status := assay(t, nil, "--addr", n.grpc, "results", "--recipe", "demo-board", "--false-calls", good)
+	out, errs, status := assay(t, nil, "--addr", n.GRPC, "results", "--recipe", "demo-board", "--false-calls", good)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 // A result with a heatmap says so, and its first picture is written where --heatmap says.
@@ -16,7 +18,7 @@ func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	}
 	r := &assayv1.Result{Id: "r-1", Judgements: []*assayv1.Judgement{{}, with("the picture"), with("another")}}
 	var out bytes.Buffer
-	a := &app{out: &out}
+	a := &app{cli.App{Out: &out}}
 	if err := a.describeResult(r); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
 	"github.com/assay-vision/assay/models/proposal"
@@ -39,7 +40,7 @@ func (a *app) importCommand() *cobra.Command {
 			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 something is left to state.",
 		Example: "  assay models import best.onnx --name scratch-net\n  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
 			"  assay models import head.onnx --decoder yolov5 --labels scratch,dent --input-size 640x640",
-		Args: args(1, 1, "one ONNX file"),
+		Args: cli.Args(1, 1, "one ONNX file"),
 		RunE: func(_ *cobra.Command, args []string) error { return a.importModel(args[0], f) },
 	}
 	fs := cmd.Flags()
@@ -85,8 +86,8 @@ func (a *app) importModel(file string, f importFlags) error {
 	}
 	manifest := filepath.Join(dir, models.ManifestFile)
 	faults := fits(manifest, text, m)
-	if a.json {
-		err = a.printJSON(imported{dir, p, faults == nil})
+	if a.JSON {
+		err = a.PrintJSON(imported{dir, p, faults == nil})
 	} else {
 		err = a.printImport(p, dir, name, f.out, faults == nil)
 	}
@@ -94,11 +95,11 @@ func (a *app) importModel(file string, f importFlags) error {
 	case err != nil:
 		return err
 	case left == 1:
-		return &notWell{fmt.Sprintf("1 value is left to state in %s", manifest)}
+		return &cli.CheckError{Reason: fmt.Sprintf("1 value is left to state in %s", manifest)}
 	case left > 1:
-		return &notWell{fmt.Sprintf("%d values are left to state in %s", left, manifest)}
+		return &cli.CheckError{Reason: fmt.Sprintf("%d values are left to state in %s", left, manifest)}
 	case faults != nil:
-		return &notWell{fmt.Sprintf("%s needs a correction: %v", manifest, faults)}
+		return &cli.CheckError{Reason: fmt.Sprintf("%s needs a correction: %v", manifest, faults)}
 	}
 	return nil
 }
@@ -195,9 +196,9 @@ func (a *app) printImport(p *proposal.Proposal, dir, name, repository string, co
 	if family == "" {
 		family = "not recognised"
 	}
-	fmt.Fprintf(a.out, "%s: %s\n", plain(dir), plain(family))
+	fmt.Fprintf(a.Out, "%s: %s\n", cli.Plain(dir), cli.Plain(family))
 	for _, r := range p.Reasons {
-		fmt.Fprintf(a.out, "  %s\n", plain(r))
+		fmt.Fprintf(a.Out, "  %s\n", cli.Plain(r))
 	}
 	for _, s := range []struct {
 		standing proposal.Standing
@@ -211,18 +212,18 @@ func (a *app) printImport(p *proposal.Proposal, dir, name, repository string, co
 		}
 	}
 	if ships(name) {
-		fmt.Fprintf(a.out, "\nWARNING: a model that ships is called %s too. A node takes this one in its place, also for recipes that mean the other: give another name with --name\n", name)
+		fmt.Fprintf(a.Out, "\nWARNING: a model that ships is called %s too. A node takes this one in its place, also for recipes that mean the other: give another name with --name\n", name)
 	}
 	manifest := filepath.Join(dir, models.ManifestFile)
-	fmt.Fprintln(a.out, "\nNext:")
+	fmt.Fprintln(a.Out, "\nNext:")
 	if !complete {
-		fmt.Fprintf(a.out, "  edit %s: it is refused until nothing in it is %s\n", plain(manifest), models.Unstated)
+		fmt.Fprintf(a.Out, "  edit %s: it is refused until nothing in it is %s\n", cli.Plain(manifest), models.Unstated)
 	}
-	fmt.Fprintln(a.out, "  then judge pictures of known defects: nothing else finds a wrong colour order, scale or order of labels")
-	fmt.Fprintf(a.out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
-	fmt.Fprintf(a.out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n", besideMe(a.program, "assayd"), plain(repository))
-	fmt.Fprintf(a.out, "\nOn a node that runs\n  %s models push %s\n", a.program, plain(dir))
-	_, err := fmt.Fprintf(a.out, "  %s models activate %s@%s --reason imported\n", a.program, name, filepath.Base(dir))
+	fmt.Fprintln(a.Out, "  then judge pictures of known defects: nothing else finds a wrong colour order, scale or order of labels")
+	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
+	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n", besideMe(a.Program, "assayd"), cli.Plain(repository))
+	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Plain(dir))
+	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
 	return err
 }
 
@@ -248,24 +249,24 @@ func (a *app) printFields(title string, fields []proposal.Field, s proposal.Stan
 	if len(fields) == 0 {
 		return nil
 	}
-	fmt.Fprintf(a.out, "\n%s\n", title)
+	fmt.Fprintf(a.Out, "\n%s\n", title)
 	width := 0
 	for _, f := range fields {
 		width = max(width, len(f.Path))
 	}
 	for _, f := range fields {
-		said := oneLine(f.Why)
+		said := cli.OneLine(f.Why)
 		if slices.Contains(reasons, strings.TrimSuffix(f.Why, ", check")) {
 			said = "as said above"
 		}
 		switch s {
 		case proposal.Known:
-			said = fit(oneLine(f.Value), 60)
+			said = cli.Fit(cli.OneLine(f.Value), 60)
 		case proposal.Assumed:
-			said = fmt.Sprintf("%s: %s", oneLine(f.Value), strings.TrimSuffix(said, ", check"))
+			said = fmt.Sprintf("%s: %s", cli.OneLine(f.Value), strings.TrimSuffix(said, ", check"))
 		case proposal.Unknown:
 		}
-		if _, err := fmt.Fprintf(a.out, "  %-*s  %s\n", width, f.Path, said); err != nil {
+		if _, err := fmt.Fprintf(a.Out, "  %-*s  %s\n", width, f.Path, said); err != nil {
 			return err
 		}
 	}

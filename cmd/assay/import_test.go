@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -285,8 +286,8 @@ func TestGuideShowsWhatImportPrints(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	var left *notWell
-	a := &app{out: &out, program: "bin/assay"}
+	var left *cli.CheckError
+	a := &app{cli.App{Out: &out, Program: "bin/assay"}}
 	if err := a.importModel("yolox_nano.onnx", importFlags{name: "yolox-nano", out: "my-models"}); !errors.As(err, &left) {
 		t.Errorf("got %v, want labels left to state", err)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) jobCommand() *cobra.Command {
@@ -25,7 +27,7 @@ func (a *app) jobCommand() *cobra.Command {
 		Long: "Show what a station works on, or give it the next job order. An order fills in what frames of the station leave empty, from the\n" +
 			"next frame on. It takes the place of the one before as a whole: what no flag states is empty then.\n\n" + asksOnly,
 		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 --lot LOT-8 --recipe pump",
-		Args:    args(0, 0, "none"),
+		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if next.GetLine() == "" || next.GetStation() == "" {
 				return fmt.Errorf("%w: --line and --station say whose job order is meant: give both", errUsage)
@@ -50,30 +52,30 @@ func (a *app) jobCommand() *cobra.Command {
 
 // job shows a station's job orders, or gives it the next one.
 func (a *app) job(ctx context.Context, next *assayv1.SetJobRequest, set bool) error {
-	conn, err := a.dial()
+	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	client := assayv1.NewJobServiceClient(conn)
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	if !set {
 		resp, err := client.GetJob(ctx, &assayv1.GetJobRequest{Line: next.GetLine(), Station: next.GetStation()})
 		if err != nil {
-			return a.explain("ask for the job order", err)
+			return a.Explain("ask for the job order", err)
 		}
-		if a.json {
-			return a.printProto(resp)
+		if a.JSON {
+			return a.PrintProto(resp)
 		}
 		return a.printOrders(resp)
 	}
 	resp, err := client.SetJob(ctx, next)
 	if err != nil {
-		return a.explain("give the job order", err)
+		return a.Explain("give the job order", err)
 	}
-	if a.json {
-		return a.printProto(resp)
+	if a.JSON {
+		return a.PrintProto(resp)
 	}
 	if err := a.printOrders(&assayv1.GetJobResponse{Job: resp.GetJob()}); err != nil {
 		return err
@@ -84,13 +86,13 @@ func (a *app) job(ctx context.Context, next *assayv1.SetJobRequest, set bool) er
 // printOrders shows job orders, the latest first.
 func (a *app) printOrders(resp *assayv1.GetJobResponse) error {
 	if resp.GetJob() == nil {
-		fmt.Fprintln(a.out, "The station never had a job order: its cameras say all by themselves.")
+		fmt.Fprintln(a.Out, "The station never had a job order: its cameras say all by themselves.")
 		return nil
 	}
-	return a.table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
+	return a.Table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
 		for _, o := range append([]*assayv1.JobOrder{resp.GetJob()}, resp.GetEarlier()...) {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", o.GetTime().AsTime().Local().Format(receivedFormat), dash(o.GetLot()), dash(o.GetWorkOrder()),
-				dash(o.GetProduct()), dash(o.GetRecipe()), o.GetExpected(), plain(o.GetBy()))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", o.GetTime().AsTime().Local().Format(receivedFormat), cli.Dash(o.GetLot()), cli.Dash(o.GetWorkOrder()),
+				cli.Dash(o.GetProduct()), cli.Dash(o.GetRecipe()), o.GetExpected(), cli.Plain(o.GetBy()))
 		}
 	})
 }

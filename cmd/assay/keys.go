@@ -12,6 +12,8 @@ import (
 
 	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) keysCommand() *cobra.Command {
@@ -21,7 +23,7 @@ func (a *app) keysCommand() *cobra.Command {
 		Long: "Say who may call the node from other machines. This is an admin's: the node's own user and root are through control.sock in its\n" +
 			"data directory, which is taken where neither --addr nor --as is given and the data directory is ./assay-data or\n" +
 			"$ASSAYD_NODE__DATA_DIR. Otherwise name it: --addr unix:DIR/control.sock.\n\n" + asksOnly,
-		Args: args(0, 0, "create, list or revoke"),
+		Args: cli.Args(0, 0, "create, list or revoke"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.withSecretFile(a.createKeyCommand()), a.listKeysCommand(), a.revokeKeyCommand())
@@ -43,7 +45,7 @@ func (a *app) createKeyCommand() *cobra.Command {
 		Long: "Make a key, and print the file that its holder needs: addresses, key, and the certificate by which he knows the node. It is\n" +
 			"printed once. 'assay --as FILE' and $ASSAY_CREDENTIAL take it.\n\n" + asksOnly,
 		Example: "  assay keys create top --role camera --line L3 --out top.assay\n  assay keys create mes --role mes --out mes.assay",
-		Args:    args(1, 1, "the name of who gets it"),
+		Args:    cli.Args(1, 1, "the name of who gets it"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			key.Name = args[0]
 			if expires != "" {
@@ -82,7 +84,7 @@ func (a *app) createKeyCommand() *cobra.Command {
 
 // printCredential writes the file that its holder needs.
 func (a *app) printCredential(c wire.Credential) error {
-	e := json.NewEncoder(a.out)
+	e := json.NewEncoder(a.Out)
 	e.SetIndent("", "  ")
 	return e.Encode(c)
 }
@@ -91,7 +93,7 @@ func (a *app) listKeysCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "Show who has a key, and what for",
-		Args:  args(0, 0, "none"),
+		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var resp *assayv1.ListKeysResponse
 			if err := a.withAccess(cmd, "list keys", func(ctx context.Context, c assayv1.AccessServiceClient) (err error) {
@@ -100,19 +102,19 @@ func (a *app) listKeysCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
-			if a.json {
+			if a.JSON {
 				for _, k := range resp.GetKeys() {
-					if err := a.printProto(k); err != nil {
+					if err := a.PrintProto(k); err != nil {
 						return err
 					}
 				}
 				return nil
 			}
 			if len(resp.GetKeys()) == 0 {
-				fmt.Fprintln(a.out, "Nobody has a key: make one with 'assay keys create NAME --role ROLE'.")
+				fmt.Fprintln(a.Out, "Nobody has a key: make one with 'assay keys create NAME --role ROLE'.")
 				return nil
 			}
-			return a.table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tENDS\tBY", func(w io.Writer) {
+			return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tENDS\tBY", func(w io.Writer) {
 				for _, k := range resp.GetKeys() {
 					ends := "never"
 					switch {
@@ -121,7 +123,7 @@ func (a *app) listKeysCommand() *cobra.Command {
 					case k.GetExpires() != nil:
 						ends = k.GetExpires().AsTime().Format("2006-01-02 15:04")
 					}
-					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.GetName(), k.GetRole(), dash(strings.Join(k.GetLines(), ", ")), dash(k.GetStation()), dash(k.GetCamera()),
+					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.GetName(), k.GetRole(), cli.Dash(strings.Join(k.GetLines(), ", ")), cli.Dash(k.GetStation()), cli.Dash(k.GetCamera()),
 						k.GetCreated().AsTime().Format("2006-01-02 15:04"), ends, k.GetBy())
 				}
 			})
@@ -133,12 +135,12 @@ func (a *app) revokeKeyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke NAME",
 		Short: "End a key, and every call that goes by it",
-		Args:  args(1, 1, "the name of who has it"),
+		Args:  cli.Args(1, 1, "the name of who has it"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withAccess(cmd, "revoke a key", func(ctx context.Context, c assayv1.AccessServiceClient) error {
 				_, err := c.RevokeKey(ctx, &assayv1.RevokeKeyRequest{Name: args[0]})
 				if err == nil {
-					fmt.Fprintf(a.out, "The key of %s is revoked.\n", args[0])
+					fmt.Fprintf(a.Out, "The key of %s is revoked.\n", args[0])
 				}
 				return err
 			})

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/usage"
 )
 
@@ -32,7 +33,7 @@ func run(ctx context.Context, args []string) int {
 	root := newRoot() //nolint:contextcheck // cobra hands each command its context
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	var bad *notWell
+	var bad *cli.CheckError
 	switch {
 	case err == nil:
 		return 0

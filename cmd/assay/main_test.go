@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
 )
 
 // bin holds assay and assayd as a user would build them.
@@ -56,7 +57,7 @@ func assay(t *testing.T, env []string, args ...string) (stdout, stderr string, s
 }
 
 // node starts an assayd that judges rendered boards, and stops it at the end of the test.
-func node(t *testing.T, settings ...string) *childNode {
+func node(t *testing.T, settings ...string) *childnode.Node {
 	t.Helper()
 	dir := t.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
@@ -66,11 +67,11 @@ func node(t *testing.T, settings ...string) *childNode {
 	if err := series.WriteRecipe(filepath.Join(dir, "recipes"), "demo-board", patience); err != nil {
 		t.Fatal(err)
 	}
-	n, err := startNode(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }, settings...)
+	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }, settings...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
+	t.Cleanup(n.Stop)
 	return n
 }
 
@@ -126,13 +127,13 @@ func TestStreamShowsAndRecordsEveryPicture(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	out, errs, status := assay(t, nil, "--addr", n.grpc, "stream", "-r", "demo-board", dir)
+	out, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "-r", "demo-board", dir)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
 	contains(t, out, "S-0", "S-4", "5 frames", "5 judged by the model")
 
-	rows, errs, status := assay(t, nil, "--addr", n.grpc, "--json", "results", "--lot", "LOT-7", "--ascending")
+	rows, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "results", "--lot", "LOT-7", "--ascending")
 	if status != 0 {
 		t.Fatalf("results: exit status %d\n%s", status, errs)
 	}
@@ -149,7 +150,7 @@ func TestStreamShowsAndRecordsEveryPicture(t *testing.T) {
 	if err := json.Unmarshal([]byte(lines[0]), &first); err != nil || first.ID == "" {
 		t.Fatalf("%v in %s", err, lines[0])
 	}
-	one, _, status := assay(t, nil, "--addr", n.grpc, "results", first.ID)
+	one, _, status := assay(t, nil, "--addr", n.GRPC, "results", first.ID)
 	if status != 0 {
 		t.Errorf("results ID: exit status %d", status)
 	}
@@ -162,7 +163,7 @@ func TestStreamShowsAndRecordsEveryPicture(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(other, "x.jpg"), data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, errs, status = assay(t, nil, "--addr", n.grpc, "stream", "-r", "demo-board", "--reference", "nobody", other)
+	out, errs, status = assay(t, nil, "--addr", n.GRPC, "stream", "-r", "demo-board", "--reference", "nobody", other)
 	if status != 3 {
 		t.Errorf("unknown reference: exit status %d, want 3", status)
 	}
@@ -209,13 +210,13 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_, errs, status := assay(t, nil, "--addr", n.grpc, "eval", "-r", "demo-board", "--report-at", "0.01", path)
+	_, errs, status := assay(t, nil, "--addr", n.GRPC, "eval", "-r", "demo-board", "--report-at", "0.01", path)
 	if status != 1 {
 		t.Errorf("a recipe that keeps too few candidates: exit status %d, want 1", status)
 	}
 	contains(t, errs, "report_at", "--report-at")
 
-	out, errs, status := assay(t, nil, "--addr", n.grpc, "--json", "eval", "-r", "demo-board", "--report-at", "0.05", "--iou", "0.33", path)
+	out, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "eval", "-r", "demo-board", "--report-at", "0.05", "--iou", "0.33", path)
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
@@ -238,14 +239,14 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 		t.Errorf("mean AP %v of boards that the model knows, want 0.8 to 1", report.All.AP)
 	}
 	// Simulated frames are apart.
-	out, _, _ = assay(t, nil, "--addr", n.grpc, "results")
+	out, _, _ = assay(t, nil, "--addr", n.GRPC, "results")
 	contains(t, out, "No result matches")
-	out, _, _ = assay(t, nil, "--addr", n.grpc, "results", "--simulated", "only", "--all")
+	out, _, _ = assay(t, nil, "--addr", n.GRPC, "results", "--simulated", "only", "--all")
 	if got := strings.Count(out, "eval/"); got != len(images) {
 		t.Errorf("%d simulated results are listed, want %d", got, len(images))
 	}
 
-	out, errs, status = assay(t, nil, "--addr", n.grpc, "bench", "--boards", "8", "--seconds", "1", "-r", "demo-board")
+	out, errs, status = assay(t, nil, "--addr", n.GRPC, "bench", "--boards", "8", "--seconds", "1", "-r", "demo-board")
 	if status != 0 {
 		t.Errorf("bench: exit status %d\n%s", status, errs)
 	}
@@ -265,7 +266,7 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 		{[]string{"recipes", "demo-board"}, []string{"report_at: 0.05"}},
 		{[]string{"status"}, []string{"ready", "yes", "onnxruntime 1.", "days left"}},
 	} {
-		out, errs, status := assay(t, nil, append([]string{"--addr", n.grpc}, c.args...)...)
+		out, errs, status := assay(t, nil, append([]string{"--addr", n.GRPC}, c.args...)...)
 		if strings.Contains(errs, tooBusy) {
 			t.Logf("%v: %s", c.args, errs)
 			continue
@@ -278,7 +279,7 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 }
 
 func TestErrorsNameTheRemedyAndTheExitStatus(t *testing.T) {
-	free, err := freeAddrs(1)
+	free, err := childnode.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,13 +22,14 @@ import (
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // curl sends a request as an MES would, and reads the answer into a message where there is one.
-func curl(t *testing.T, n *childNode, method, path, body string, into pb.Message) int {
+func curl(t *testing.T, n *childnode.Node, method, path, body string, into pb.Message) int {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.http+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.HTTP+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +61,7 @@ func (r *receiver) of(serial string) []string {
 }
 
 // hearing starts a node that tells a receiver of each part.
-func hearing(t *testing.T) (*childNode, *receiver) {
+func hearing(t *testing.T) (*childnode.Node, *receiver) {
 	t.Helper()
 	secret, file := bytes.Repeat([]byte{7}, 32), filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, []byte(base64.StdEncoding.EncodeToString(secret)), 0o600); err != nil {
@@ -86,7 +87,7 @@ func hearing(t *testing.T) (*childNode, *receiver) {
 }
 
 // photograph sends one board, good or with defects, as a station does that names neither recipe nor lot.
-func photograph(t *testing.T, n *childNode, serial string, defects bool) {
+func photograph(t *testing.T, n *childnode.Node, serial string, defects bool) {
 	t.Helper()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
 	if err != nil {
@@ -108,7 +109,7 @@ func photograph(t *testing.T, n *childNode, serial string, defects bool) {
 		if err := os.WriteFile(filepath.Join(dir, "frames.csv"), fmt.Appendf(nil, "file,serial\nx.jpg,%s\n", serial), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, errs, status := assay(t, nil, "--addr", n.grpc, "stream", "--reference", board.Reference, "--view", "top", "--no-serial", dir); status != 0 {
+		if _, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "--reference", board.Reference, "--view", "top", "--no-serial", dir); status != 0 {
 			t.Fatalf("exit status %d\n%s", status, errs)
 		}
 		return
@@ -120,7 +121,7 @@ const station = "line=line-1&station=station-1"
 // A changeover reaches a camera that goes on sending: no frame after it has the old lot.
 func TestAChangeoverWhileACameraSends(t *testing.T) {
 	n := node(t)
-	if _, errs, status := assay(t, nil, "--addr", n.grpc, "stream", "--boards", "1"); status != 2 || !strings.Contains(errs, "--recipe") {
+	if _, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "--boards", "1"); status != 2 || !strings.Contains(errs, "--recipe") {
 		t.Errorf("without a job order: exit status %d, %s; want 2, and the recipe asked for", status, errs)
 	}
 	order := func(lot string) {
@@ -140,7 +141,7 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 		return len(page.GetResults())
 	}
 	order("LOT-7")
-	sending := exec.Command(filepath.Join(bin, "assay"), "--addr", n.grpc, "stream", "--boards", "20", "--loop", "0", "--quiet")
+	sending := exec.Command(filepath.Join(bin, "assay"), "--addr", n.GRPC, "stream", "--boards", "20", "--loop", "0", "--quiet")
 	if err := sending.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +160,7 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 	if curl(t, n, "GET", "/v1/job?"+station, "", job); job.GetJob().GetLot() != "LOT-8" || len(job.GetEarlier()) != 1 || job.GetEarlier()[0].GetBy() != "mes" {
 		t.Errorf("got %v, want LOT-8, and who gave the order before it", job)
 	}
-	at := []string{"--addr", n.grpc, "job", "--line", "line-1", "--station", "station-1"}
+	at := []string{"--addr", n.GRPC, "job", "--line", "line-1", "--station", "station-1"}
 	out, errs, status := assay(t, nil, append(at, "--lot", "LOT-9")...)
 	if contains(t, out, "LOT-9"); status != 0 {
 		t.Errorf("assay job --lot: exit status %d\n%s", status, errs)
@@ -199,7 +200,7 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 	if status := curl(t, n, "POST", "/v1/parts/"+id+"/serial", `{"serial": "SN8"}`, nil); status != http.StatusConflict {
 		t.Errorf("another serial: got %d, want 409", status)
 	}
-	if out, errs, status := assay(t, nil, "--addr", n.grpc, "parts", "SN9", "--bind", id); status != 0 || !strings.Contains(out, "SN9") { // said again
+	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "SN9", "--bind", id); status != 0 || !strings.Contains(out, "SN9") { // said again
 		t.Errorf("assay parts --bind: exit status %d\n%s%s", status, out, errs)
 	}
 	if found = parts("serial=SN9"); len(found) != 1 || found[0].GetId() != id {

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) partsCommand() *cobra.Command {
@@ -31,7 +33,7 @@ func (a *app) partsCommand() *cobra.Command {
 			"A serial that was read after the pictures is brought to its part by --bind, which names any result of it.\n\n" +
 			"Exit status: 0 the node answered, 3 parts of other nodes are missing, 1 an error, 2 wrong usage.",
 		Example: "  assay parts SN1\n  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n  assay parts --watch --json --cursor 0",
-		Args:    args(0, 1, "at most one"),
+		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if limit < 1 {
 				return fmt.Errorf("%w: --limit %d: give at least 1, or --all", errUsage, limit)
@@ -45,7 +47,7 @@ func (a *app) partsCommand() *cobra.Command {
 			if filter.From, filter.To, err = when.times(); err != nil {
 				return err
 			}
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
@@ -85,15 +87,15 @@ func registerPartFilter(flags *pflag.FlagSet, filter *assayv1.PartFilter) {
 }
 
 // partColumns are what partRow fills.
-func partColumns() []column {
-	return []column{{name: "SERIAL", width: 20}, {name: "VERDICT", width: 12}, {name: "LINE/STATION", width: 20}, {name: "RUN", width: 4, drop: 3},
-		{name: "FIRST FRAME", width: len(receivedFormat), drop: 2}, {name: "LOT", width: 12, drop: 4}, {name: "ID", width: 32, drop: 1}, {name: "VIEWS", width: lastColumn}}
+func partColumns() []cli.Column {
+	return []cli.Column{{Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "LINE/STATION", Width: 20}, {Name: "RUN", Width: 4, Drop: 3},
+		{Name: "FIRST FRAME", Width: len(receivedFormat), Drop: 2}, {Name: "LOT", Width: 12, Drop: 4}, {Name: "ID", Width: 32, Drop: 1}, {Name: "VIEWS", Width: cli.LastColumn}}
 }
 
 func partRow(p *assayv1.Part) []string {
 	return []string{
-		dash(p.GetSerial()), verdictName(p.GetVerdict()), p.GetLine() + "/" + p.GetStation(), fmt.Sprint(p.GetRun()),
-		p.GetFirst().AsTime().Local().Format(receivedFormat), dash(p.GetLot()), p.GetId(), viewsOf(p),
+		cli.Dash(p.GetSerial()), verdictName(p.GetVerdict()), p.GetLine() + "/" + p.GetStation(), fmt.Sprint(p.GetRun()),
+		p.GetFirst().AsTime().Local().Format(receivedFormat), cli.Dash(p.GetLot()), p.GetId(), viewsOf(p),
 	}
 }
 
@@ -124,11 +126,11 @@ func (a *app) listParts(ctx context.Context, client assayv1.PartServiceClient, r
 		if !all {
 			req.PageSize = int32(min(limit-len(rows), 1000))
 		}
-		page, cancel := call(ctx)
+		page, cancel := cli.CallContext(ctx)
 		resp, err := client.ListParts(page, req)
 		cancel()
 		if err != nil {
-			return a.explain("list parts", err)
+			return a.Explain("list parts", err)
 		}
 		rows = append(rows, resp.GetParts()...)
 		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
@@ -140,40 +142,40 @@ func (a *app) listParts(ctx context.Context, client assayv1.PartServiceClient, r
 
 // printParts shows a list of parts, and how to go on where there are more.
 func (a *app) printParts(rows []*assayv1.Part, next string) error {
-	if a.json {
+	if a.JSON {
 		for _, p := range rows {
-			if err := a.printProto(p); err != nil {
+			if err := a.PrintProto(p); err != nil {
 				return err
 			}
 		}
 		if next == "" {
 			return nil
 		}
-		return a.printJSON(map[string]string{"next_cursor": next})
+		return a.PrintJSON(map[string]string{"next_cursor": next})
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(a.out, "No part matches. Simulated frames make none.")
+		fmt.Fprintln(a.Out, "No part matches. Simulated frames make none.")
 		return nil
 	}
 	cells := make([][]string, len(rows))
 	for i, p := range rows {
 		cells[i] = partRow(p)
 	}
-	if err := a.printGrid(partColumns(), cells); err != nil {
+	if err := a.PrintGrid(partColumns(), cells); err != nil {
 		return err
 	}
 	if next != "" {
-		fmt.Fprintf(a.out, "More match: go on with --cursor %s, or see --all.\n", next)
+		fmt.Fprintf(a.Out, "More match: go on with --cursor %s, or see --all.\n", next)
 	}
 	return nil
 }
 
 func (a *app) bindSerial(ctx context.Context, client assayv1.PartServiceClient, req *assayv1.SetSerialRequest) error {
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := client.SetSerial(ctx, req)
 	if err != nil {
-		return a.explain("bind a serial", err)
+		return a.Explain("bind a serial", err)
 	}
 	return a.printParts([]*assayv1.Part{resp.GetPart()}, "")
 }
@@ -181,11 +183,11 @@ func (a *app) bindSerial(ctx context.Context, client assayv1.PartServiceClient, 
 func (a *app) watchParts(ctx context.Context, client assayv1.PartServiceClient, req *assayv1.WatchPartsRequest) error {
 	stream, err := client.WatchParts(ctx, req)
 	if err != nil {
-		return a.explain("watch parts", err)
+		return a.Explain("watch parts", err)
 	}
-	rows := a.newGrid(partColumns()...)
-	if !a.json {
-		if err := rows.header(); err != nil {
+	rows := a.NewGrid(partColumns()...)
+	if !a.JSON {
+		if err := rows.Header(); err != nil {
 			return err
 		}
 	}
@@ -195,16 +197,16 @@ func (a *app) watchParts(ctx context.Context, client assayv1.PartServiceClient, 
 			return nil
 		}
 		if err != nil {
-			return a.explain("watch parts", err)
+			return a.Explain("watch parts", err)
 		}
-		if a.json {
-			if err := a.printProto(resp); err != nil {
+		if a.JSON {
+			if err := a.PrintProto(resp); err != nil {
 				return err
 			}
 			continue
 		}
 		for _, p := range resp.GetParts() {
-			if err := rows.row(partRow(p)...); err != nil {
+			if err := rows.Row(partRow(p)...); err != nil {
 				return err
 			}
 		}
@@ -220,7 +222,7 @@ func (a *app) interlockCommand() *cobra.Command {
 		Long: "Ask whether a part may move on from a station: only when its latest run there is complete and PASS.\n\n" +
 			"Exit status: 0 it may, 3 it may not, 1 an error (and so no yes), 2 wrong usage.",
 		Example: "  assay interlock SN1 --line line-1 --station station-1 && echo go",
-		Args:    args(1, 1, "the part's serial"),
+		Args:    cli.Args(1, 1, "the part's serial"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			req.Serial = args[0]
 			if req.GetLine() == "" || req.GetStation() == "" {
@@ -231,27 +233,27 @@ func (a *app) interlockCommand() *cobra.Command {
 					return err
 				}
 			}
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			resp, err := assayv1.NewPartServiceClient(conn).MayPass(ctx, req)
 			if err != nil {
-				return a.explain("ask for part "+req.GetSerial(), err)
+				return a.Explain("ask for part "+req.GetSerial(), err)
 			}
-			if a.json {
-				if err := a.printProto(resp); err != nil {
+			if a.JSON {
+				if err := a.PrintProto(resp); err != nil {
 					return err
 				}
 			}
 			if !resp.GetYes() {
-				return &notWell{fmt.Sprintf("%s may not pass: %s: %s", req.GetSerial(), resp.GetRefusal(), resp.GetWhy())}
+				return &cli.CheckError{Reason: fmt.Sprintf("%s may not pass: %s: %s", req.GetSerial(), resp.GetRefusal(), resp.GetWhy())}
 			}
-			if !a.json {
-				fmt.Fprintf(a.out, "%s may pass: PASS in run %d\n", req.GetSerial(), resp.GetPart().GetRun())
+			if !a.JSON {
+				fmt.Fprintf(a.Out, "%s may pass: PASS in run %d\n", req.GetSerial(), resp.GetPart().GetRun())
 			}
 			return nil
 		},

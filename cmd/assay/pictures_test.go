@@ -12,10 +12,11 @@ import (
 	"golang.org/x/image/bmp"
 
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
 )
 
 // hastyNode judges boards by a recipe that gives a frame no time.
-func hastyNode(t *testing.T) (n *childNode, reference string) {
+func hastyNode(t *testing.T) (n *childnode.Node, reference string) {
 	t.Helper()
 	dir := t.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
@@ -29,10 +30,10 @@ func hastyNode(t *testing.T) (n *childNode, reference string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, err = startNode(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }); err != nil {
+	if n, err = childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(n.stop)
+	t.Cleanup(n.Stop)
 	return n, board.Reference
 }
 
@@ -61,7 +62,7 @@ func TestStreamOfAFolderLeavesNothingOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	putFile(t, filepath.Join(dir, "C-0.bmp"), pixels.Bytes())
-	flags := []string{"--addr", n.grpc, "stream", "-r", "demo-board", "--reference", reference, "--view", "top"}
+	flags := []string{"--addr", n.GRPC, "stream", "-r", "demo-board", "--reference", reference, "--view", "top"}
 
 	out, errs, status := assay(t, nil, append(flags, dir)...)
 	if status == 1 || status == 2 {
@@ -99,12 +100,12 @@ func TestStreamOfAFolderLeavesNothingOut(t *testing.T) {
 func TestStreamWithoutARecipeWritesNothing(t *testing.T) {
 	n := node(t)
 	for _, command := range []string{"stream", "bench"} {
-		_, errs, status := assay(t, nil, "--addr", n.grpc, command, boardFolder(t, 1))
+		_, errs, status := assay(t, nil, "--addr", n.GRPC, command, boardFolder(t, 1))
 		if status != 2 {
 			t.Errorf("%s: exit status %d, want 2", command, status)
 		}
 		contains(t, errs, "--recipe", "demo-board")
 	}
-	out, _, _ := assay(t, nil, "--addr", n.grpc, "results", "--simulated", "include")
+	out, _, _ := assay(t, nil, "--addr", n.GRPC, "results", "--simulated", "include")
 	contains(t, out, "No result matches")
 }

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) profileCommand() *cobra.Command {
@@ -17,22 +19,22 @@ func (a *app) profileCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "profile name[@version]",
 		Short: "Show how a model was measured on the node's machine, and how it runs there",
-		Args:  args(1, 1, "one model"),
+		Args:  cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			name, ver, _ := strings.Cut(args[0], "@")
 			p, err := assayv1.NewModelServiceClient(conn).ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: name, Version: ver, Measure: measure})
 			if err != nil {
-				return a.explain("profile model "+args[0], err)
+				return a.Explain("profile model "+args[0], err)
 			}
-			if a.json {
-				return a.printProto(p)
+			if a.JSON {
+				return a.PrintProto(p)
 			}
 			return a.describeProfile(p)
 		},
@@ -42,7 +44,7 @@ func (a *app) profileCommand() *cobra.Command {
 }
 
 func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
-	err := a.table("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
+	err := a.Table("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
 		for _, q := range p.GetSurface() {
 			fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n", q.GetVariant(), q.GetThreads(), q.GetCallers(), q.GetBatch(),
 				millis(q.GetMedian()), millis(q.GetP99()), q.GetSamplesPerSecond(), q.GetRuns(), chosen(p, q))
@@ -55,38 +57,38 @@ func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
 	if p.GetCached() {
 		how = "kept from an earlier start"
 	}
-	fmt.Fprintf(a.out, "\n%s@%s on %s, measured %s in %s, %s\n", p.GetModel().GetName(), p.GetModel().GetVersion(), p.GetDevice(),
+	fmt.Fprintf(a.Out, "\n%s@%s on %s, measured %s in %s, %s\n", p.GetModel().GetName(), p.GetModel().GetVersion(), p.GetDevice(),
 		p.GetMeasured().AsTime().Local().Format(time.DateTime), p.GetTook().AsDuration().Round(time.Millisecond), how)
 	switch {
 	case p.GetIdle() == nil && !p.GetComplete():
-		fmt.Fprintln(a.out, "idle: a frame that comes alone runs by one thread too; whether all threads on it are faster was not measured")
+		fmt.Fprintln(a.Out, "idle: a frame that comes alone runs by one thread too; whether all threads on it are faster was not measured")
 	case p.GetIdle() == nil:
-		fmt.Fprintln(a.out, "idle: a frame that comes alone runs by one thread too; all threads on it are not a tenth faster")
+		fmt.Fprintln(a.Out, "idle: a frame that comes alone runs by one thread too; all threads on it are not a tenth faster")
 	}
 	for _, refused := range p.GetRefused() {
-		fmt.Fprintln(a.out, "WARNING:", refused)
+		fmt.Fprintln(a.Out, "WARNING:", refused)
 	}
 	if !p.GetComplete() {
-		fmt.Fprintln(a.out, "incomplete: the time or the threads did not suffice, so this is not kept; measure again when the node has less to do")
+		fmt.Fprintln(a.Out, "incomplete: the time or the threads did not suffice, so this is not kept; measure again when the node has less to do")
 	}
 	switch {
 	case !p.GetLoaded():
-		fmt.Fprintln(a.out, "now: not loaded by this plan")
+		fmt.Fprintln(a.Out, "now: not loaded by this plan")
 		return nil
 	case p.GetWaits():
-		fmt.Fprintln(a.out, "now: it runs in another way until it is loaded next")
+		fmt.Fprintln(a.Out, "now: it runs in another way until it is loaded next")
 	}
 	a.describeRuns("one thread", p.GetNarrow())
 	a.describeRuns("all threads", p.GetWide())
 	if p.GetDrifted() {
-		fmt.Fprintf(a.out, "DRIFT: its runs take %.2f times what was measured\n", p.GetDriftRatio())
+		fmt.Fprintf(a.Out, "DRIFT: its runs take %.2f times what was measured\n", p.GetDriftRatio())
 	}
 	return nil
 }
 
 func (a *app) describeRuns(by string, e *assayv1.RunEstimate) {
 	if e.GetRuns() > 0 {
-		fmt.Fprintf(a.out, "now by %s: %d runs, mean %s, p99 %s\n", by, e.GetRuns(), millis(e.GetMean()), millis(e.GetP99()))
+		fmt.Fprintf(a.Out, "now by %s: %d runs, mean %s, p99 %s\n", by, e.GetRuns(), millis(e.GetMean()), millis(e.GetP99()))
 	}
 }
 
@@ -102,7 +104,7 @@ func chosen(p *assayv1.ProfileModelResponse, q *assayv1.ProfilePoint) string {
 	if same(p.GetIdle()) {
 		as = append(as, "idle")
 	}
-	return dash(strings.Join(as, ", "))
+	return cli.Dash(strings.Join(as, ", "))
 }
 
 func millis(d *durationpb.Duration) string {

@@ -22,7 +22,7 @@ func TestNoCommandAsksTheProxyOfTheEnvironment(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(pictures, "p.jpg"), data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, port, err := net.SplitHostPort(n.grpc)
+	_, port, err := net.SplitHostPort(n.GRPC)
 	if err != nil {
 		t.Fatal(err)
 	}

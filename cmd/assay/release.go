@@ -33,12 +33,12 @@ func (a *app) releaseCommand() *cobra.Command {
 				switch {
 				case err != nil:
 					return err
-				case a.json:
-					return a.printProto(resp)
+				case a.JSON:
+					return a.PrintProto(resp)
 				case req.GetAll():
 					serials = []string{"all parts"}
 				}
-				fmt.Fprintf(a.out, "Released %s: measurements from before the restore count again.\n", strings.Join(serials, ", "))
+				fmt.Fprintf(a.Out, "Released %s: measurements from before the restore count again.\n", strings.Join(serials, ", "))
 				return nil
 			})
 		},

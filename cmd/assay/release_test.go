@@ -29,7 +29,7 @@ func TestBackupRestoreRelease(t *testing.T) {
 		}
 	}
 	n := node(t, "node.data_dir="+data)
-	interlock := []string{"--addr", n.grpc, "interlock", "SN0001", "--line", "L1", "--station", "S1"}
+	interlock := []string{"--addr", n.GRPC, "interlock", "SN0001", "--line", "L1", "--station", "S1"}
 	for _, c := range []struct {
 		args   []string
 		status int
@@ -37,7 +37,7 @@ func TestBackupRestoreRelease(t *testing.T) {
 	}{
 		{[]string{"release", "SN0001"}, 2, "--reason"},
 		{[]string{"release", "--reason", "checked"}, 2, "--all"},
-		{[]string{"--addr", n.grpc, "release", "--all", "--reason", "checked"}, 1, "admin"},
+		{[]string{"--addr", n.GRPC, "release", "--all", "--reason", "checked"}, 1, "admin"},
 		{interlock, 3, "RESTORED"},
 		{[]string{"release", "SN0001", "--reason", "checked"}, 0, "Released SN0001"},
 		{interlock, 0, "may pass"},
@@ -48,6 +48,6 @@ func TestBackupRestoreRelease(t *testing.T) {
 		}
 		contains(t, out+errs, c.says)
 	}
-	out, _, _ := assay(t, nil, "--addr", n.grpc, "status")
+	out, _, _ := assay(t, nil, "--addr", n.GRPC, "status")
 	contains(t, out, "the store was restored")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 )
 
@@ -36,7 +37,7 @@ func (a *app) renderCommand() *cobra.Command {
 			"Exit status: 0 all is written, 1 an error, 2 wrong usage.",
 		Example: "  assay render my-set --boards 100 && assayd --set recipes.dir=my-set/recipes &\n" +
 			"  assay eval --recipe rendered-detect --report-at 0.05 my-set/images/coco.json",
-		Args: args(1, 1, "the folder to write"),
+		Args: cli.Args(1, 1, "the folder to write"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			r := renderer{dir: args[0], task: eval.Task(task), png: png}
 			kind, ok := map[string]synthetic.Set{"demo": synthetic.SetDemo, "test": synthetic.SetTest, "training": synthetic.SetTraining}[set]
@@ -59,7 +60,7 @@ func (a *app) renderCommand() *cobra.Command {
 			if err := r.write(boards); err != nil {
 				return err
 			}
-			fmt.Fprintf(a.out, "%s: %d boards and the recipe %s\n", args[0], boards, r.recipe())
+			fmt.Fprintf(a.Out, "%s: %d boards and the recipe %s\n", args[0], boards, r.recipe())
 			return nil
 		},
 	}
@@ -130,7 +131,7 @@ func (r *renderer) write(boards int) error {
 	if err := series.WriteRecipe(filepath.Join(r.dir, "recipes"), r.recipe(), renderBudget); err != nil {
 		return err
 	}
-	bar := progress(boards, "render")
+	bar := cli.Progress(boards, "render")
 	for i := range boards {
 		board, err := series.Board(i)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -29,12 +30,12 @@ func (a *app) resultsCommand() *cobra.Command {
 		Short:   "Show recorded results: the newest, one by its id, or new ones as they come (--watch)",
 		Long:    resultsHelp,
 		Example: "  assay results --verdict FAIL,REVIEW --since 2h\n  assay results 208f21b5ff2d93c47320dc96cf64a647\n  assay results 208f21b5ff2d93c47320dc96cf64a647 --picture seen.png\n  assay results --lot LOT-7 --all --json\n  assay results --watch --json --cursor 0",
-		Args:    args(0, 1, "at most one"),
+		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if limit < 1 {
 				return fmt.Errorf("%w: --limit %d: give at least 1, or --all", errUsage, limit)
 			}
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
@@ -95,9 +96,9 @@ const resultsHelp = "Show recorded results: the newest, one by its id, or new on
 const receivedFormat = "01-02 15:04:05.000"
 
 // resultColumns are what resultRow fills.
-func resultColumns() []column {
-	return []column{{name: "ID", width: 32}, {name: "SERIAL", width: 20}, {name: "VERDICT", width: 12}, {name: "RECEIVED", width: len(receivedFormat), drop: 1},
-		{name: "INFER MS", width: 8, drop: 3}, {name: "LINE/STATION/CAMERA", width: 24, drop: 4}, {name: "IMAGE", width: 7, drop: 2}, {name: whyColumn, width: lastColumn}}
+func resultColumns() []cli.Column {
+	return []cli.Column{{Name: "ID", Width: 32}, {Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "RECEIVED", Width: len(receivedFormat), Drop: 1},
+		{Name: "INFER MS", Width: 8, Drop: 3}, {Name: "LINE/STATION/CAMERA", Width: 24, Drop: 4}, {Name: "IMAGE", Width: 7, Drop: 2}, {Name: cli.WhyColumn, Width: cli.LastColumn}}
 }
 
 func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.ListResultsRequest, limit int, all bool) error {
@@ -107,11 +108,11 @@ func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClien
 		if !all {
 			req.PageSize = int32(min(limit-len(rows), 1000))
 		}
-		page, cancel := call(ctx)
+		page, cancel := cli.CallContext(ctx)
 		resp, err := client.ListResults(page, req)
 		cancel()
 		if err != nil {
-			return a.explain("list results", err)
+			return a.Explain("list results", err)
 		}
 		rows = append(rows, resp.GetResults()...)
 		if req.Cursor = resp.GetNextCursor(); req.Cursor == "" {
@@ -123,30 +124,30 @@ func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClien
 
 // printResults prints a page, and the cursor of the next one.
 func (a *app) printResults(rows []*assayv1.Result, next string) error {
-	if a.json {
+	if a.JSON {
 		for _, r := range rows {
-			if err := a.printProto(r); err != nil {
+			if err := a.PrintProto(r); err != nil {
 				return err
 			}
 		}
 		if next == "" {
 			return nil
 		}
-		return a.printJSON(map[string]string{"next_cursor": next})
+		return a.PrintJSON(map[string]string{"next_cursor": next})
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(a.out, "No result matches. Simulated ones are shown with --simulated include.")
+		fmt.Fprintln(a.Out, "No result matches. Simulated ones are shown with --simulated include.")
 		return nil
 	}
 	cells := make([][]string, len(rows))
 	for i, r := range rows {
 		cells[i] = resultRow(r)
 	}
-	if err := a.printGrid(resultColumns(), cells); err != nil {
+	if err := a.PrintGrid(resultColumns(), cells); err != nil {
 		return err
 	}
 	if next != "" {
-		fmt.Fprintf(a.out, "More match: go on with --cursor %s, or see --all.\n", next)
+		fmt.Fprintf(a.Out, "More match: go on with --cursor %s, or see --all.\n", next)
 	}
 	return nil
 }
@@ -154,11 +155,11 @@ func (a *app) printResults(rows []*assayv1.Result, next string) error {
 func (a *app) watchResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.WatchResultsRequest) error {
 	stream, err := client.WatchResults(ctx, req)
 	if err != nil {
-		return a.explain("watch results", err)
+		return a.Explain("watch results", err)
 	}
-	rows := a.newGrid(resultColumns()...)
-	if !a.json {
-		if err := rows.header(); err != nil {
+	rows := a.NewGrid(resultColumns()...)
+	if !a.JSON {
+		if err := rows.Header(); err != nil {
 			return err
 		}
 	}
@@ -168,12 +169,12 @@ func (a *app) watchResults(ctx context.Context, client assayv1.ResultServiceClie
 			return nil
 		}
 		if err != nil {
-			return a.explain("watch results", err)
+			return a.Explain("watch results", err)
 		}
-		if a.json {
-			err = a.printProto(resp)
+		if a.JSON {
+			err = a.PrintProto(resp)
 		} else {
-			err = rows.row(resultRow(resp.GetResult())...)
+			err = rows.Row(resultRow(resp.GetResult())...)
 		}
 		if err != nil {
 			return err
@@ -186,11 +187,11 @@ func resultRow(r *assayv1.Result) []string {
 	key := r.GetKey()
 	infer := "-"
 	if t := j.GetTimings().GetComputeInfer(); t != nil {
-		infer = milliseconds(t.AsDuration())
+		infer = cli.Milliseconds(t.AsDuration())
 	}
 	return []string{
-		r.GetId(), dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), r.GetReceived().AsTime().Local().Format(receivedFormat), infer,
-		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageWord(r.GetImage()), told(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
+		r.GetId(), cli.Dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), r.GetReceived().AsTime().Local().Format(receivedFormat), infer,
+		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageWord(r.GetImage()), cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
 	}
 }
 
@@ -218,19 +219,19 @@ func deciding(r *assayv1.Result) *assayv1.Judgement {
 
 // showResult prints one result, and writes its first heatmap to a file where one is named.
 func (a *app) showResult(ctx context.Context, client assayv1.ResultServiceClient, id, heatmap string) error {
-	ctx, cancel := call(ctx)
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: id})
 	if err != nil {
-		return a.explain("get result "+id, err)
+		return a.Explain("get result "+id, err)
 	}
 	if heatmap != "" {
 		if err := writeHeatmap(resp.GetResult(), heatmap); err != nil {
 			return err
 		}
 	}
-	if a.json {
-		return a.printProto(resp.GetResult())
+	if a.JSON {
+		return a.PrintProto(resp.GetResult())
 	}
 	return a.describeResult(resp.GetResult())
 }
@@ -247,7 +248,7 @@ func writeHeatmap(r *assayv1.Result, file string) error {
 
 func (a *app) describeResult(r *assayv1.Result) error {
 	k, f, im := r.GetKey(), r.GetFrame(), r.GetImage()
-	err := a.table("RESULT\t"+r.GetId(), func(w io.Writer) {
+	err := a.Table("RESULT\t"+r.GetId(), func(w io.Writer) {
 		for _, row := range [][2]string{
 			{"frame", fmt.Sprintf("%s/%s/%s, session %s, seq %d", k.GetLine(), k.GetStation(), k.GetCamera(), k.GetSession(), k.GetSeq())},
 			{"effective", strings.TrimSpace(verdictName(r.GetEffective().GetVerdict()) + " " + r.GetEffective().GetReason())},
@@ -258,7 +259,7 @@ func (a *app) describeResult(r *assayv1.Result) error {
 			{"image", imageOf(im)}, {"node", r.GetNode()},
 		} {
 			if row[1] != "" {
-				fmt.Fprintf(w, "%s\t%s\n", row[0], plain(row[1]))
+				fmt.Fprintf(w, "%s\t%s\n", row[0], cli.Plain(row[1]))
 			}
 		}
 		if r.GetIsSimulated() {
@@ -269,33 +270,33 @@ func (a *app) describeResult(r *assayv1.Result) error {
 		return err
 	}
 	for i, j := range r.GetJudgements() {
-		fmt.Fprintf(a.out, "\nJudgement %d: %s by %s (%s) %s\n", i, verdictName(j.GetVerdict()), strings.ToLower(trimEnum(j.GetSource().String(), "SOURCE_")), strings.ToLower(trimEnum(j.GetRole().String(), "ROLE_")), j.GetReason())
+		fmt.Fprintf(a.Out, "\nJudgement %d: %s by %s (%s) %s\n", i, verdictName(j.GetVerdict()), strings.ToLower(trimEnum(j.GetSource().String(), "SOURCE_")), strings.ToLower(trimEnum(j.GetRole().String(), "ROLE_")), j.GetReason())
 		if j.GetDetail() != "" {
 			for line := range strings.Lines(j.GetDetail()) {
-				fmt.Fprintf(a.out, "  %s\n", plain(strings.TrimSpace(line)))
+				fmt.Fprintf(a.Out, "  %s\n", cli.Plain(strings.TrimSpace(line)))
 			}
 		}
-		fmt.Fprintf(a.out, "  model %s@%s %.12s, recipe %s revision %d %.12s, node %s\n", j.GetModel().GetName(), j.GetModel().GetVersion(), j.GetModel().GetDigest(),
+		fmt.Fprintf(a.Out, "  model %s@%s %.12s, recipe %s revision %d %.12s, node %s\n", j.GetModel().GetName(), j.GetModel().GetVersion(), j.GetModel().GetDigest(),
 			j.GetRecipe().GetName(), j.GetRecipe().GetRevision(), j.GetRecipe().GetDigest(), j.GetNode())
 		if steps := timingsOf(j.GetTimings()); steps != "" {
-			fmt.Fprintf(a.out, "  ms: %s\n", steps)
+			fmt.Fprintf(a.Out, "  ms: %s\n", steps)
 		}
 		if f := j.GetFacts(); f != nil {
-			fmt.Fprintf(a.out, "  picture: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f", f.GetWidth(), f.GetHeight(), f.GetMean(), f.GetContrast(), f.GetSharpness())
+			fmt.Fprintf(a.Out, "  picture: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f", f.GetWidth(), f.GetHeight(), f.GetMean(), f.GetContrast(), f.GetSharpness())
 			if f.GetAligned() {
-				fmt.Fprintf(a.out, ", shifted by %.2f, %.2f px", f.GetShiftX(), f.GetShiftY())
+				fmt.Fprintf(a.Out, ", shifted by %.2f, %.2f px", f.GetShiftX(), f.GetShiftY())
 			}
-			fmt.Fprintln(a.out)
+			fmt.Fprintln(a.Out)
 		}
 		if h := j.GetHeatmap(); h != nil {
-			fmt.Fprintf(a.out, "  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its picture\n", boxOf(h.GetArea(), 1), h.GetLow(), h.GetHigh())
+			fmt.Fprintf(a.Out, "  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its picture\n", boxOf(h.GetArea(), 1), h.GetLow(), h.GetHigh())
 		}
 		if err := a.defectTable(j.GetDefects()); err != nil {
 			return err
 		}
 	}
 	for _, n := range r.GetAnnounced() {
-		fmt.Fprintf(a.out, "\nAnnounced: %s by %s %s at %s\n", verdictName(n.GetVerdict()), strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")), n.GetReason(), n.GetAt().AsTime().Local().Format(time.RFC3339Nano))
+		fmt.Fprintf(a.Out, "\nAnnounced: %s by %s %s at %s\n", verdictName(n.GetVerdict()), strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")), n.GetReason(), n.GetAt().AsTime().Local().Format(time.RFC3339Nano))
 	}
 	return a.wordTable(r)
 }
@@ -309,13 +310,13 @@ func (a *app) defectTable(defects []*assayv1.Defect) error {
 	if inMM {
 		header += "\tBOX (mm)"
 	}
-	return a.table(header, func(w io.Writer) {
+	return a.Table(header, func(w io.Writer) {
 		for _, d := range defects {
 			called, verdict := "no", "-" // what is not called asks for nothing
 			if d.GetCalled() {
 				called, verdict = "yes", verdictName(d.GetVerdict())
 			}
-			fmt.Fprintf(w, "  %d\t%s\t%.3f\t%s\t%s\t%s\t%s", d.GetId(), plain(d.GetClass()), d.GetScore(), called, verdict, plain(dash(d.GetCode())), boxOf(d.GetBox(), 1))
+			fmt.Fprintf(w, "  %d\t%s\t%.3f\t%s\t%s\t%s\t%s", d.GetId(), cli.Plain(d.GetClass()), d.GetScore(), called, verdict, cli.Plain(cli.Dash(d.GetCode())), boxOf(d.GetBox(), 1))
 			if inMM {
 				fmt.Fprintf(w, "\t%s", boxOf(d.GetBoxMm(), 3))
 			}
@@ -369,7 +370,7 @@ func timingsOf(t *assayv1.Timings) string {
 		{"infer", t.GetComputeInfer()}, {"output", t.GetComputeOutput()}, {"forward", t.GetForward()}, {"commit", t.GetCommit()},
 	} {
 		if s.took.AsDuration() > 0 {
-			steps = append(steps, s.name+" "+milliseconds(s.took.AsDuration()))
+			steps = append(steps, s.name+" "+cli.Milliseconds(s.took.AsDuration()))
 		}
 	}
 	return strings.Join(steps, ", ")
@@ -385,35 +386,8 @@ func calledClasses(defects []*assayv1.Defect) []string {
 	return names
 }
 
-// countNames writes names with how often each is there, in the order of their first: "2 open, 1 short".
-func countNames(names []string) string {
-	var order []string
-	count := map[string]int{}
-	for _, n := range names {
-		if count[n]++; count[n] == 1 {
-			order = append(order, n)
-		}
-	}
-	if len(order) == 0 {
-		return "-"
-	}
-	for i, n := range order {
-		order[i] = fmt.Sprintf("%d %s", count[n], n)
-	}
-	return strings.Join(order, ", ")
-}
-
 func verdictName(v assayv1.Verdict) string { return inspection.Verdict(v).String() }
 
 func imageState(s assayv1.ImageState) string { return inspection.ImageState(s).String() }
 
 func trimEnum(name, prefix string) string { return strings.TrimPrefix(name, prefix) }
-
-func milliseconds(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/1e6) }
-
-func dash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}

@@ -2,46 +2,26 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"os"
-	"strings"
-	"text/tabwriter"
-	"time"
 
 	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
+	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/cmd/assay/bench"
+	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/cmd/assay/demo"
 	"github.com/assay-vision/assay/cmd/usage"
 )
 
 var errUsage = usage.Err
 
-// notWell ends a command that ran to its end with exit status 3.
-type notWell struct{ reason string }
-
-func (n *notWell) Error() string { return n.reason }
-
-// app is what every command shares.
-type app struct {
-	target
-	json bool
-	out  io.Writer
-	// width is the terminal's, in characters; 0: no limit.
-	width int
-	// program is how the user may call this one, for commands to be typed.
-	program string
-}
+// app carries the commands of this package.
+type app struct{ cli.App }
 
 func newRoot() *cobra.Command {
-	a := &app{out: os.Stdout, width: terminalWidth(os.Stdout), program: self()}
+	a := &app{cli.App{Out: os.Stdout, Width: cli.TerminalWidth(os.Stdout), Program: cli.Self(), Version: version}}
 	root := &cobra.Command{
 		Use:   "assay",
 		Short: "Stream frames into an Assay node, and see what became of them",
@@ -61,10 +41,10 @@ func newRoot() *cobra.Command {
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	var credential string
-	root.PersistentFlags().StringVar(&a.addr, "addr", defaultAddr, "the node's gRPC address")
+	root.PersistentFlags().StringVar(&a.Addr, "addr", cli.DefaultAddr, "the node's gRPC address")
 	root.PersistentFlags().StringVar(&credential, "as", "", "credential file that an admin made with 'assay keys create' (default: $ASSAY_CREDENTIAL)")
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.choose(cmd, credential) }
-	root.PersistentFlags().BoolVar(&a.json, "json", false, "print JSON, one object a line, for scripts")
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.ChooseNode(cmd, credential) }
+	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object a line, for scripts")
 	usage.CheckFlags(root)
 	a.addCommands(root)
 	return root
@@ -84,7 +64,8 @@ func (a *app) addCommands(root *cobra.Command) {
 		a.deliveriesCommand())
 	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.evalCommand())
 	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
-	group("Try it", a.demoCommand(), a.renderCommand(), a.benchCommand(), a.receiveCommand())
+	shown := demo.Commands{Receive: receive, PrintPart: a.received, DrawResult: a.drawResult}
+	group("Try it", demo.Command(&a.App, shown), a.renderCommand(), bench.Command(&a.App), a.receiveCommand())
 	root.AddCommand(versionCommand())
 }
 
@@ -95,7 +76,7 @@ func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print this program's version",
-		Args:  args(0, 0, "none"),
+		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "assay", version)
 			return err
@@ -103,68 +84,20 @@ func versionCommand() *cobra.Command {
 	}
 }
 
-// args wants between least and most arguments; what says which.
-func args(least, most int, what string) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) < least || len(args) > most {
-			if err := usage.Mistyped(cmd, args); err != nil {
-				return err
-			}
-			return fmt.Errorf("%w: %d arguments given, want %s", errUsage, len(args), what)
-		}
-		return nil
-	}
-}
-
-// explain turns a node's error into one that names the next step.
-func (a *app) explain(doing string, err error) error {
-	if status.Code(err) == codes.Unavailable {
-		return fmt.Errorf("%s: no node answers at %s: start one with 'assayd', or name another with --addr (its gRPC port, not that of its page); a node on a network takes --addr unix:DATA_DIR/control.sock on its own machine, and --as FILE elsewhere (%s)", doing, a.addr, status.Convert(err).Message())
-	}
-	if s, ok := status.FromError(err); ok {
-		if strings.HasPrefix(s.Message(), doing+" ") { // the node says so too
-			return errors.New(s.Message())
-		}
-		return fmt.Errorf("%s: %s", doing, s.Message())
-	}
-	return fmt.Errorf("%s: %w", doing, err)
-}
-
-// call bounds one unary call.
-func call(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, 30*time.Second)
-}
-
-// printProto writes one message as a line of JSON.
-func (a *app) printProto(m proto.Message) error {
-	b, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(m)
-	if err != nil {
-		return fmt.Errorf("write JSON: %w", err)
-	}
-	// protojson varies its blanks on purpose; scripts and diffs want one form.
-	var raw json.RawMessage = b
-	return json.NewEncoder(a.out).Encode(raw)
-}
-
-func (a *app) printJSON(v any) error { return json.NewEncoder(a.out).Encode(v) }
-
-// table writes aligned columns.
-func (a *app) table(header string, rows func(w io.Writer)) error {
-	w := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, header)
-	rows(w)
-	return w.Flush()
-}
-
 // silent is a bar that is not shown.
 func silent() *progressbar.ProgressBar { return progressbar.DefaultSilent(-1) }
 
-// progress shows a bar on a terminal, and nothing elsewhere. total -1: not known.
-func progress(total int, what string) *progressbar.ProgressBar {
-	if !term.IsTerminal(int(os.Stderr.Fd())) {
-		return progressbar.DefaultSilent(int64(total), what)
+// with asks one service of the node; doing says what for.
+func with[Client any](a *app, cmd *cobra.Command, doing string, client func(grpc.ClientConnInterface) Client, ask func(context.Context, Client) error) error {
+	conn, err := a.Dial()
+	if err != nil {
+		return err
 	}
-	return progressbar.NewOptions(total, progressbar.OptionSetDescription(what), progressbar.OptionSetWriter(os.Stderr),
-		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("frames"), progressbar.OptionThrottle(100*time.Millisecond),
-		progressbar.OptionClearOnFinish(), progressbar.OptionFullWidth())
+	defer conn.Close()
+	ctx, cancel := cli.CallContext(cmd.Context())
+	defer cancel()
+	if err := ask(ctx, client(conn)); err != nil {
+		return a.Explain(doing, err)
+	}
+	return nil
 }

@@ -21,10 +21,10 @@ func (a *app) withSecretFile(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("--out: %w: name a new file in a folder that you may write to", err)
 		}
-		stdout := a.out
-		a.out = file
+		stdout := a.Out
+		a.Out = file
 		err = errors.Join(run(cmd, args), file.Close())
-		a.out = stdout
+		a.Out = stdout
 		if err != nil {
 			return errors.Join(err, os.Remove(*path))
 		}

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 // boardFolder writes boards that the demo's recipe knows, without a table.
@@ -39,13 +40,13 @@ func boardFolder(t *testing.T, n int) string {
 func TestWhatWasNotJudgedSaysWhyWhereItIsShown(t *testing.T) {
 	n := node(t)
 	dir := boardFolder(t, 2)
-	send := []string{"--addr", n.grpc, "stream", "-r", "demo-board", "--view", "top", "--reference", "nobody", dir}
+	send := []string{"--addr", n.GRPC, "stream", "-r", "demo-board", "--view", "top", "--reference", "nobody", dir}
 
 	out, errs, status := assay(t, nil, send...)
 	if status != 3 {
 		t.Errorf("exit status %d, want 3\n%s", status, errs)
 	}
-	contains(t, out, whyColumn, "REFERENCE: ", "nobody", "Not judged by the model, 2: REFERENCE: ")
+	contains(t, out, cli.WhyColumn, "REFERENCE: ", "nobody", "Not judged by the model, 2: REFERENCE: ")
 
 	out, _, _ = assay(t, nil, append([]string{"--json"}, send...)...)
 	var row struct{ Reason, Detail string }
@@ -54,7 +55,7 @@ func TestWhatWasNotJudgedSaysWhyWhereItIsShown(t *testing.T) {
 	}
 
 	for _, columns := range []int{80, 120} {
-		out, errs, status = assay(t, []string{fmt.Sprintf("COLUMNS=%d", columns)}, "--addr", n.grpc, "results")
+		out, errs, status = assay(t, []string{fmt.Sprintf("COLUMNS=%d", columns)}, "--addr", n.GRPC, "results")
 		if status != 0 {
 			t.Fatalf("results: exit status %d\n%s", status, errs)
 		}
@@ -69,14 +70,14 @@ func TestWhatWasNotJudgedSaysWhyWhereItIsShown(t *testing.T) {
 
 func TestResultsArePagedByScripts(t *testing.T) {
 	n := node(t)
-	if out, errs, status := assay(t, nil, "--addr", n.grpc, "stream", "-q", "-r", "demo-board", "--boards", "3"); status != 0 {
+	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "-q", "-r", "demo-board", "--boards", "3"); status != 0 {
 		t.Fatalf("stream: exit status %d\n%s%s", status, out, errs)
 	}
 	seen := map[string]bool{}
 	cursor, pages := "", 0
 	for pages < 5 {
 		pages++
-		out, errs, status := assay(t, nil, "--addr", n.grpc, "--json", "results", "--limit", "2", "--cursor", cursor)
+		out, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "results", "--limit", "2", "--cursor", cursor)
 		if status != 0 {
 			t.Fatalf("exit status %d\n%s", status, errs)
 		}
@@ -106,7 +107,7 @@ func TestResultsArePagedByScripts(t *testing.T) {
 func TestStreamSaysThatTheNodeIsUpAndTheRecipeIsNotReady(t *testing.T) {
 	n := node(t)
 	dir := boardFolder(t, 1)
-	_, errs, status := assay(t, nil, "--addr", n.grpc, "stream", "-r", "no-such", dir)
+	_, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "-r", "no-such", dir)
 	if status != 1 {
 		t.Errorf("exit status %d, want 1", status)
 	}
@@ -150,7 +151,7 @@ func TestEvalRefusesASetOfOtherClassesBeforeItSends(t *testing.T) {
 	if err := os.WriteFile(set, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, errs, status := assay(t, nil, "--addr", n.grpc, "eval", "-r", "demo-board", "--report-at", "0.05", set)
+	_, errs, status := assay(t, nil, "--addr", n.GRPC, "eval", "-r", "demo-board", "--report-at", "0.05", set)
 	if status != 1 {
 		t.Errorf("exit status %d, want 1", status)
 	}

@@ -3,14 +3,14 @@ package main
 import (
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -20,21 +20,21 @@ func (a *app) statusCommand() *cobra.Command {
 		Long: "Show how the node is: ready or why not, storage and days left, frames so far.\n\n" +
 			"Exit status: 0 it is ready, 3 it is not, 1 an error, 2 wrong usage.",
 		Example: "  assay status\n  assay --addr 10.0.0.5:7070 status --json",
-		Args:    args(0, 0, "none"),
+		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conn, err := a.dial()
+			conn, err := a.Dial()
 			if err != nil {
 				return err
 			}
 			defer conn.Close()
-			ctx, cancel := call(cmd.Context())
+			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			s, err := assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
 			if err != nil {
-				return a.explain("get status", err)
+				return a.Explain("get status", err)
 			}
-			if a.json {
-				err = a.printProto(s)
+			if a.JSON {
+				err = a.PrintProto(s)
 			} else {
 				err = a.describeStatus(s)
 			}
@@ -42,7 +42,7 @@ func (a *app) statusCommand() *cobra.Command {
 				return err
 			}
 			if !s.GetReady() {
-				return &notWell{"the node is not ready: " + strings.Join(s.GetReasons(), "; ")}
+				return &cli.CheckError{Reason: "the node is not ready: " + strings.Join(s.GetReasons(), "; ")}
 			}
 			return nil
 		},
@@ -54,12 +54,12 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 	if !s.GetReady() {
 		ready = "NO"
 	}
-	err := a.table("NODE\t"+s.GetNode(), func(w io.Writer) {
+	err := a.Table("NODE\t"+s.GetNode(), func(w io.Writer) {
 		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(1e9))
 		fmt.Fprintf(w, "ready\t%s\n", ready)
 		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
-		fmt.Fprintf(w, "frames\t%s; %d answered after their deadline\n", counts(s.GetFrames()), s.GetDeadlineMisses())
-		fmt.Fprintf(w, "libraries\t%s\n", counts(s.GetLibraries()))
+		fmt.Fprintf(w, "frames\t%s; %d answered after their deadline\n", cli.Counts(s.GetFrames()), s.GetDeadlineMisses())
+		fmt.Fprintf(w, "libraries\t%s\n", cli.Counts(s.GetLibraries()))
 		st := s.GetStorage()
 		if st.GetUsedBytes() == 0 && st.GetFreeBytes() == 0 { // the node could not read them
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
@@ -67,7 +67,7 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 		}
 		fmt.Fprintf(w, "data\t%s: %s used, %s free\n", st.GetDirectory(), humanize.IBytes(st.GetUsedBytes()), humanize.IBytes(st.GetFreeBytes()))
 		fmt.Fprintf(w, "results\t%d\n", st.GetResults())
-		fmt.Fprintf(w, "images\t%s of %s; %s\n", humanize.IBytes(st.GetImageBytes()), humanize.IBytes(st.GetImageBudgetBytes()), counts(st.GetImages()))
+		fmt.Fprintf(w, "images\t%s of %s; %s\n", humanize.IBytes(st.GetImageBytes()), humanize.IBytes(st.GetImageBudgetBytes()), cli.Counts(st.GetImages()))
 		days := "not known yet: too little was recorded to tell the rate"
 		if st.DaysLeft != nil {
 			days = fmt.Sprintf("%.1f at the last day's rate", st.GetDaysLeft())
@@ -75,21 +75,10 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 		fmt.Fprintf(w, "days left\t%s\n", days)
 	})
 	for _, reason := range s.GetReasons() {
-		fmt.Fprintln(a.out, "NOT READY:", reason)
+		fmt.Fprintln(a.Out, "NOT READY:", reason)
 	}
 	for _, warning := range s.GetWarnings() {
-		fmt.Fprintln(a.out, "WARNING:", warning)
+		fmt.Fprintln(a.Out, "WARNING:", warning)
 	}
 	return err
-}
-
-func counts[V any](m map[string]V) string {
-	if len(m) == 0 {
-		return "none"
-	}
-	var parts []string
-	for _, k := range slices.Sorted(maps.Keys(m)) {
-		parts = append(parts, fmt.Sprintf("%s %v", k, m[k]))
-	}
-	return strings.Join(parts, ", ")
 }

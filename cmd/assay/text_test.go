@@ -7,11 +7,13 @@ import (
 	"unicode/utf8"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 func TestTablesFitTheTerminal(t *testing.T) {
-	cols := func() []column {
-		return []column{{name: "ID"}, {name: "SERIAL", width: 12}, {name: "CAMERA", drop: 2}, {name: "MS", drop: 1}, {name: "WHY"}}
+	cols := func() []cli.Column {
+		return []cli.Column{{Name: "ID"}, {Name: "SERIAL", Width: 12}, {Name: "CAMERA", Drop: 2}, {Name: "MS", Drop: 1}, {Name: "WHY"}}
 	}
 	rows := func() [][]string {
 		return [][]string{
@@ -24,8 +26,8 @@ func TestTablesFitTheTerminal(t *testing.T) {
 		camera, time bool
 	}{{64, false, false}, {70, false, true}, {120, true, true}, {0, true, true}} {
 		var out bytes.Buffer
-		a := &app{out: &out, width: c.width}
-		if err := a.printGrid(cols(), rows()); err != nil {
+		a := &app{cli.App{Out: &out, Width: c.width}}
+		if err := a.PrintGrid(cols(), rows()); err != nil {
 			t.Fatal(err)
 		}
 		text := out.String()
@@ -46,18 +48,18 @@ func TestTablesFitTheTerminal(t *testing.T) {
 
 func TestControlCharactersDoNotReachTheTerminal(t *testing.T) {
 	var out bytes.Buffer
-	a := &app{out: &out, width: 80}
-	if err := a.printGrid([]column{{name: "A"}, {name: "B"}}, [][]string{{"\x1b[2J", "tab\there"}}); err != nil {
+	a := &app{cli.App{Out: &out, Width: 80}}
+	if err := a.PrintGrid([]cli.Column{{Name: "A"}, {Name: "B"}}, [][]string{{"\x1b[2J", "tab\there"}}); err != nil {
 		t.Fatal(err)
 	}
 	if strings.ContainsAny(out.String(), "\x1b\t") {
 		t.Errorf("got %q, want control characters quoted", out.String())
 	}
 	contains(t, out.String(), `"\x1b[2J"`, `"tab\there"`)
-	if got := plain("Prüfling 7 – ok"); got != "Prüfling 7 – ok" {
+	if got := cli.Plain("Prüfling 7 – ok"); got != "Prüfling 7 – ok" {
 		t.Errorf("got %s, want what is printable as it is", got)
 	}
-	if got := oneLine("first\n  second"); got != "first second" {
+	if got := cli.OneLine("first\n  second"); got != "first second" {
 		t.Errorf("got %q, want one line", got)
 	}
 }
@@ -76,7 +78,7 @@ func TestARowSaysWhyAFrameWasNotJudged(t *testing.T) {
 		{false, nil, "REFERENCE", "no template\n\"x\"", `REFERENCE: no template "x"`},
 		{false, nil, "DEADLINE", "", "DEADLINE"},
 	} {
-		if got := told(c.byModel, c.called, c.reason, c.detail); got != c.want {
+		if got := cli.VerdictSummary(c.byModel, c.called, c.reason, c.detail); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
@@ -84,7 +86,7 @@ func TestARowSaysWhyAFrameWasNotJudged(t *testing.T) {
 
 func TestAResultShowsNoImageForAGapAndNoVerdictForWhatIsNotCalled(t *testing.T) {
 	var out bytes.Buffer
-	a := &app{out: &out}
+	a := &app{cli.App{Out: &out}}
 	err := a.describeResult(&assayv1.Result{Id: "x", Judgements: []*assayv1.Judgement{{
 		Detail: "two\nlines\x1b", Defects: []*assayv1.Defect{{Class: "open", Verdict: assayv1.Verdict_VERDICT_PASS, Box: &assayv1.Box{}, BoxMm: &assayv1.Box{X2: 1.5}}},
 	}}})

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -23,13 +24,13 @@ func (a *app) usersCommand() *cobra.Command {
 		Short: "Say who may log in at the review station",
 		Long: "Say who may log in at the review station from another machine. This is an admin's, as 'assay keys' is. A forgotten password is mended by\n" +
 			"removing the account and adding it again.\n\n" + asksOnly,
-		Args: args(0, 0, "add, list or remove"),
+		Args: cli.Args(0, 0, "add, list or remove"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "Show who may log in",
-		Args:  args(0, 0, "none"),
+		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withAccess(cmd, "list accounts", func(ctx context.Context, c assayv1.AccessServiceClient) error {
 				resp, err := c.ListAccounts(ctx, &assayv1.ListAccountsRequest{})
@@ -43,12 +44,12 @@ func (a *app) usersCommand() *cobra.Command {
 	remove := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove an account, and end its sessions",
-		Args:  args(1, 1, "the name of the account"),
+		Args:  cli.Args(1, 1, "the name of the account"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withAccess(cmd, "remove an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
 				_, err := c.RemoveAccount(ctx, &assayv1.RemoveAccountRequest{Name: args[0]})
 				if err == nil {
-					fmt.Fprintf(a.out, "%s may not log in any more.\n", args[0])
+					fmt.Fprintf(a.Out, "%s may not log in any more.\n", args[0])
 				}
 				return err
 			})
@@ -64,7 +65,7 @@ func (a *app) addUserCommand() *cobra.Command {
 		Use:     "add NAME",
 		Short:   "Add an account; the password is asked for, or read from standard input",
 		Example: "  assay users add anna --role reviewer --line L3",
-		Args:    args(1, 1, "the name by which he logs in"),
+		Args:    cli.Args(1, 1, "the name by which he logs in"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			account.Name = args[0]
 			password, err := readPassword(cmd.InOrStdin())
@@ -74,7 +75,7 @@ func (a *app) addUserCommand() *cobra.Command {
 			return a.withAccess(cmd, "add an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
 				_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: password})
 				if err == nil {
-					fmt.Fprintf(a.out, "%s may log in.\n", account.GetName())
+					fmt.Fprintf(a.Out, "%s may log in.\n", account.GetName())
 				}
 				return err
 			})
@@ -86,21 +87,21 @@ func (a *app) addUserCommand() *cobra.Command {
 }
 
 func (a *app) listAccounts(accounts []*assayv1.Account) error {
-	if a.json {
+	if a.JSON {
 		for _, account := range accounts {
-			if err := a.printProto(account); err != nil {
+			if err := a.PrintProto(account); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	if len(accounts) == 0 {
-		fmt.Fprintln(a.out, "Nobody has an account: add one with 'assay users add NAME --role ROLE'.")
+		fmt.Fprintln(a.Out, "Nobody has an account: add one with 'assay users add NAME --role ROLE'.")
 		return nil
 	}
-	return a.table("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
+	return a.Table("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
 		for _, u := range accounts {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", u.GetName(), u.GetRole(), dash(strings.Join(u.GetLines(), ", ")), u.GetCreated().AsTime().Format("2006-01-02 15:04"), u.GetBy())
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", u.GetName(), u.GetRole(), cli.Dash(strings.Join(u.GetLines(), ", ")), u.GetCreated().AsTime().Format("2006-01-02 15:04"), u.GetBy())
 		}
 	})
 }

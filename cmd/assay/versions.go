@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -34,7 +35,7 @@ func (a *app) pushCommand() *cobra.Command {
 			"in a repository: its last two names are the model's name and the version's number. A version is never changed: pushed\n" +
 			"again it is left as it is, and with other files it is refused.\n\n" + asksOnly,
 		Example: "  assay models push my-models/scratch-net/2\n  assay models push export/ --name scratch-net@3",
-		Args:    args(1, 1, "one folder"),
+		Args:    cli.Args(1, 1, "one folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(args[0])
 			if err != nil {
@@ -63,7 +64,7 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	if err != nil {
 		return err
 	}
-	conn, err := a.dial()
+	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	doing := fmt.Sprintf("push model %s@%s", name, version)
 	stream, err := assayv1.NewModelServiceClient(conn).PushModel(ctx)
 	if err != nil {
-		return a.explain(doing, err)
+		return a.Explain(doing, err)
 	}
 	send := func(m *assayv1.PushModelRequest) error { return stream.Send(m) }
 	err = send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}}})
@@ -87,16 +88,16 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	}
 	resp, err := stream.CloseAndRecv()
 	if err != nil {
-		return a.explain(doing, err)
+		return a.Explain(doing, err)
 	}
-	if a.json {
-		return a.printProto(resp)
+	if a.JSON {
+		return a.PrintProto(resp)
 	}
 	how := "pushed"
 	if resp.GetExisted() {
 		how = "was there already"
 	}
-	_, err = fmt.Fprintf(a.out, "%s@%s %s: digest %s\nIt is not active by that: assay models activate %s@%s\n", name, version, how, resp.GetModel().GetDigest(), name, version)
+	_, err = fmt.Fprintf(a.Out, "%s@%s %s: digest %s\nIt is not active by that: assay models activate %s@%s\n", name, version, how, resp.GetModel().GetDigest(), name, version)
 	return err
 }
 
@@ -165,7 +166,7 @@ func (a *app) activateCommand() *cobra.Command {
 			"its answers against its golden set first; frames are judged by the version before until then, and on any error it\n" +
 			"stays. Who, when and why is recorded: see 'assay models history'.\n\n" + asksOnly,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
-		Args:    args(1, 1, "name@version"),
+		Args:    cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, version, err := nameAndVersion(args[0])
 			if err != nil {
@@ -174,13 +175,13 @@ func (a *app) activateCommand() *cobra.Command {
 			return a.ask(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				resp, err := c.ActivateModel(ctx, &assayv1.ActivateModelRequest{Name: name, Version: version, By: s.by, Reason: s.reason})
 				if err != nil {
-					return a.explain("activate", err)
+					return a.Explain("activate", err)
 				}
-				if a.json {
-					return a.printProto(resp)
+				if a.JSON {
+					return a.PrintProto(resp)
 				}
 				if !resp.GetChanged() {
-					_, err = fmt.Fprintf(a.out, "%s@%s is active already\n", name, version)
+					_, err = fmt.Fprintf(a.Out, "%s@%s is active already\n", name, version)
 					return err
 				}
 				return a.printSwitch(resp.GetActivation())
@@ -198,15 +199,15 @@ func (a *app) rollbackCommand() *cobra.Command {
 		Short: "Let the model version judge again that was active before the present one",
 		Long: "Let the model version judge again that was active before the present one. Rolled back a second time it comes forward\n" +
 			"again; to go back further, activate a version by its number.\n\n" + asksOnly,
-		Args: args(1, 1, "one model"),
+		Args: cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.ask(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				resp, err := c.RollbackModel(ctx, &assayv1.RollbackModelRequest{Name: args[0], By: s.by, Reason: s.reason})
 				if err != nil {
-					return a.explain("roll back", err)
+					return a.Explain("roll back", err)
 				}
-				if a.json {
-					return a.printProto(resp)
+				if a.JSON {
+					return a.PrintProto(resp)
 				}
 				return a.printSwitch(resp.GetActivation())
 			})
@@ -221,7 +222,7 @@ func (a *app) removeCommand() *cobra.Command {
 		Use:   "rm name@version",
 		Short: "Remove a model version that was pushed",
 		Long:  "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" + asksOnly,
-		Args:  args(1, 1, "name@version"),
+		Args:  cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, version, err := nameAndVersion(args[0])
 			if err != nil {
@@ -229,7 +230,7 @@ func (a *app) removeCommand() *cobra.Command {
 			}
 			return a.ask(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				if _, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{Name: name, Version: version}); err != nil {
-					return a.explain("remove", err)
+					return a.Explain("remove", err)
 				}
 				return nil
 			})
@@ -242,12 +243,12 @@ func (a *app) historyCommand() *cobra.Command {
 		Use:   "history [name]",
 		Short: "Show which model version became active when, by whom and why",
 		Long:  "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" + asksOnly,
-		Args:  args(0, 1, "at most one"),
+		Args:  cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.ask(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				resp, err := c.ListActivations(ctx, &assayv1.ListActivationsRequest{Name: strings.Join(args, "")})
 				if err != nil {
-					return a.explain("list activations", err)
+					return a.Explain("list activations", err)
 				}
 				return a.printHistory(resp.GetActivations())
 			})
@@ -258,34 +259,34 @@ func (a *app) historyCommand() *cobra.Command {
 func (a *app) printHistory(all []*assayv1.Activation) error {
 	var rows [][]string
 	for _, x := range all {
-		if a.json {
-			if err := a.printProto(x); err != nil {
+		if a.JSON {
+			if err := a.PrintProto(x); err != nil {
 				return err
 			}
 			continue
 		}
-		rows = append(rows, []string{x.GetTime().AsTime().Local().Format(time.DateTime), plain(x.GetName()), x.GetAct(), dash(x.GetFrom()), dash(x.GetTo()),
-			fmt.Sprintf("%.12s", x.GetDigest()), plain(x.GetBy()), plain(x.GetPeer()), plain(x.GetReason())})
+		rows = append(rows, []string{x.GetTime().AsTime().Local().Format(time.DateTime), cli.Plain(x.GetName()), x.GetAct(), cli.Dash(x.GetFrom()), cli.Dash(x.GetTo()),
+			fmt.Sprintf("%.12s", x.GetDigest()), cli.Plain(x.GetBy()), cli.Plain(x.GetPeer()), cli.Plain(x.GetReason())})
 	}
-	if a.json {
+	if a.JSON {
 		return nil
 	}
 	if len(rows) == 0 {
-		_, err := fmt.Fprintln(a.out, "Nothing was activated yet.")
+		_, err := fmt.Fprintln(a.Out, "Nothing was activated yet.")
 		return err
 	}
-	return a.printGrid([]column{{name: "TIME"}, {name: "MODEL", width: 32}, {name: "ACT"}, {name: "FROM"}, {name: "TO"}, {name: "DIGEST", drop: 1},
-		{name: "BY", width: 32}, {name: "PEER", drop: 2}, {name: "REASON"}}, rows)
+	return a.PrintGrid([]cli.Column{{Name: "TIME"}, {Name: "MODEL", Width: 32}, {Name: "ACT"}, {Name: "FROM"}, {Name: "TO"}, {Name: "DIGEST", Drop: 1},
+		{Name: "BY", Width: 32}, {Name: "PEER", Drop: 2}, {Name: "REASON"}}, rows)
 }
 
 func (a *app) printSwitch(x *assayv1.Activation) error {
-	_, err := fmt.Fprintf(a.out, "%s: version %s is active, %s was before\n", x.GetName(), x.GetTo(), dash(x.GetFrom()))
+	_, err := fmt.Fprintf(a.Out, "%s: version %s is active, %s was before\n", x.GetName(), x.GetTo(), cli.Dash(x.GetFrom()))
 	return err
 }
 
 // ask makes one call, which may take some time.
 func (a *app) ask(ctx context.Context, limit time.Duration, do func(context.Context, assayv1.ModelServiceClient) error) error {
-	conn, err := a.dial()
+	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}

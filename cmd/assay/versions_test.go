@@ -55,7 +55,7 @@ func TestAVersionsLifeByCommands(t *testing.T) {
 		{[]string{"history", "nobody"}, 0, []string{"Nothing was activated yet."}},
 		{[]string{"activate", "pcb-pair"}, 2, []string{"write name@version"}},
 	} {
-		out, errs, status := assay(t, nil, append([]string{"--addr", n.grpc, "models"}, step.args...)...)
+		out, errs, status := assay(t, nil, append([]string{"--addr", n.GRPC, "models"}, step.args...)...)
 		if status != step.status {
 			t.Errorf("%v: exit status %d, want %d\n%s%s", step.args, status, step.status, out, errs)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
 )
 
 // output is what a program has written until now.
@@ -41,7 +42,7 @@ type watching struct {
 	ended     chan error
 }
 
-func watch(t *testing.T, n *childNode, dir string) *watching {
+func watch(t *testing.T, n *childnode.Node, dir string) *watching {
 	t.Helper()
 	demo, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
 	if err != nil {
@@ -53,7 +54,7 @@ func watch(t *testing.T, n *childNode, dir string) *watching {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	w := &watching{T: t, ended: make(chan error, 1)}
-	w.cmd = exec.CommandContext(ctx, filepath.Join(bin, "assay"), "--addr", n.grpc, "stream", "-r", "demo-board", "--reference", board.Reference, "--view", "top", "--watch", dir)
+	w.cmd = exec.CommandContext(ctx, filepath.Join(bin, "assay"), "--addr", n.GRPC, "stream", "-r", "demo-board", "--reference", board.Reference, "--view", "top", "--watch", dir)
 	w.cmd.Stdout, w.cmd.Stderr = &w.out, &w.errs
 	if err := w.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -144,7 +145,7 @@ func TestInterruptedWatchRecordsNoPartTwice(t *testing.T) {
 		}
 		left = waitingIn(t, dir)
 	}
-	rows, errs, status := assay(t, nil, "--addr", n.grpc, "--json", "results", "--all")
+	rows, errs, status := assay(t, nil, "--addr", n.GRPC, "--json", "results", "--all")
 	if got := strings.Count(rows, `"serial":"B-`); status != 0 || got != parts {
 		t.Errorf("exit status %d, %d results of %d parts\n%s", status, got, parts, errs)
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -20,14 +21,14 @@ func (a *app) wordTable(result *assayv1.Result) error {
 	for _, d := range inspection.Standing(r.Dispositions) {
 		standing[d.ID] = true
 	}
-	fmt.Fprintln(a.out, "\nWords:")
-	return a.table("  AT\tBY\tWORD\tOF\tCOMMENT", func(w io.Writer) {
+	fmt.Fprintln(a.Out, "\nWords:")
+	return a.Table("  AT\tBY\tWORD\tOF\tCOMMENT", func(w io.Writer) {
 		for _, d := range r.Dispositions {
 			kind := string(d.Kind)
 			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
 				kind += " (withdrawn)"
 			}
-			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", d.At.Local().Format(time.DateTime), plain(d.Operator), plain(kind), plain(objectOf(r, d)), oneLine(dash(d.Comment)))
+			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", d.At.Local().Format(time.DateTime), cli.Plain(d.Operator), cli.Plain(kind), cli.Plain(objectOf(r, d)), cli.OneLine(cli.Dash(d.Comment)))
 		}
 	})
 }
@@ -44,12 +45,12 @@ func objectOf(r inspection.Result, d inspection.Disposition) string {
 				}
 			}
 		}
-		return fmt.Sprintf("defect %d of judgement %d, %s", d.DefectID, d.Judgement, dash(class))
+		return fmt.Sprintf("defect %d of judgement %d, %s", d.DefectID, d.Judgement, cli.Dash(class))
 	case inspection.Escape:
 		if d.Box == (inspection.Box{}) {
-			return "a missed defect, " + dash(d.Class)
+			return "a missed defect, " + cli.Dash(d.Class)
 		}
-		return fmt.Sprintf("a missed defect, %s at %s px", dash(d.Class), boxOf(proto.FromBox(d.Box), 1))
+		return fmt.Sprintf("a missed defect, %s at %s px", cli.Dash(d.Class), boxOf(proto.FromBox(d.Box), 1))
 	case inspection.Withdrawn:
 		for _, w := range r.Dispositions {
 			if w.ID == d.Of {

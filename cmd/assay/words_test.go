@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 )
@@ -22,7 +23,7 @@ func TestWordsAreShown(t *testing.T) {
 		},
 	}
 	var out bytes.Buffer
-	if err := (&app{out: &out}).describeResult(proto.FromResult(r)); err != nil {
+	if err := (&app{cli.App{Out: &out}}).describeResult(proto.FromResult(r)); err != nil {
 		t.Fatal(err)
 	}
 	_, words, _ := strings.Cut(out.String(), "Words:\n")

@@ -1,12 +1,10 @@
-package main
+package bench
 
 import (
 	"encoding/json"
-	"fmt"
+	"errors"
 	"math"
 	"net"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,65 +16,11 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/camera/load"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
-
-// sweepIsShown runs a sweep against a node. Points may be void, and a load may not be borne: the machine is not the test's
-// alone.
-func sweepIsShown(t *testing.T, n *childNode) {
-	t.Helper()
-	plot := filepath.Join(t.TempDir(), "plot.html")
-	sweep := func(seconds float64) (out, errs string, status int) {
-		return assay(t, nil, "--addr", n.grpc, "--json", "bench", "--boards", "4", "--seconds", fmt.Sprint(seconds), "-r", "demo-board", "--sweep", "0.2,0.5", "--plot", plot)
-	}
-	seconds := 0.5
-	out, errs, status := sweep(seconds)
-	for status == 1 && strings.Contains(errs, "give more --seconds") && seconds < 60 { // a busy machine judges no frame in that time
-		seconds *= 4
-		out, errs, status = sweep(seconds)
-	}
-	if status != 0 && status != 3 {
-		t.Fatalf("sweep: exit status %d\n%s%s", status, out, errs)
-	}
-	var r sweepReport
-	if err := json.Unmarshal([]byte(out), &r); err != nil {
-		t.Fatalf("%v in %s", err, out)
-	}
-	if r.Capacity <= 0 || len(r.Points) != 2 || r.Points[1].Offered != 0.5*r.Capacity {
-		t.Errorf("got %+v, want a capacity and a point at 0.2 and 0.5 of it", r)
-	}
-	if r.Pattern != "poisson" {
-		t.Errorf("pattern %q, want poisson where none is named", r.Pattern)
-	}
-	page, err := os.ReadFile(plot)
-	if err != nil || !strings.Contains(string(page), "demo-board") {
-		t.Errorf("the plot: %v\n%s", err, page)
-	}
-}
-
-// patternIsSent runs one rate by a pattern against a node.
-func patternIsSent(t *testing.T, n *childNode) {
-	t.Helper()
-	args := []string{"--addr", n.grpc, "bench", "--boards", "4", "--seconds", "1", "-r", "demo-board", "--streams", "3", "--rate", "12", "--pattern", "together"}
-	out, errs, status := assay(t, nil, append([]string{"--json"}, args...)...)
-	if status != 0 && status != 3 {
-		t.Fatalf("pattern: exit status %d\n%s%s", status, out, errs)
-	}
-	var r sweepReport
-	if err := json.Unmarshal([]byte(out), &r); err != nil {
-		t.Fatalf("%v in %s", err, out)
-	}
-	if r.Pattern != "together" || r.Capacity != 0 || len(r.Points) != 1 || r.Points[0].Frames != 12 || r.Points[0].Offered != 12 {
-		t.Errorf("got %+v, want one point of 12 frames: 4 of each of 3 cameras", r)
-	}
-	out, errs, status = assay(t, nil, args...)
-	if status != 0 && status != 3 {
-		t.Fatalf("pattern: exit status %d\n%s%s", status, out, errs)
-	}
-	contains(t, out, "3 cameras, recipe demo-board", "all cameras triggered at once")
-}
 
 func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 	const rate, cameras, length = 60.0, 6, 20 * time.Second
@@ -106,7 +50,7 @@ func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 
 func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
 	var page strings.Builder
-	r := sweepReport{Recipe: "<casting>", Capacity: 100, Points: []sweepPoint{
+	r := Report{Recipe: "<casting>", Capacity: 100, Points: []Point{
 		{Load: 0.1, P50: 9, P99: 20}, {Load: 0.9, P50: 15, P99: 300, Void: "late"}, {Load: 1, P50: 0, P99: 0},
 	}}
 	if err := plotPage(&page, r); err != nil {
@@ -138,17 +82,17 @@ func TestPlotStandsAloneAndShowsEveryPoint(t *testing.T) {
 		t.Error("the page warns of a capacity that was judged")
 	}
 	page.Reset()
-	if err := plotPage(&page, sweepReport{Warning: "3 <refused>"}); err != nil || !strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
+	if err := plotPage(&page, Report{Warning: "3 <refused>"}); err != nil || !strings.Contains(page.String(), "too low, and so is every load: 3 &lt;refused&gt;") {
 		t.Errorf("a sweep without points and with a warning: %v\n%s", err, page.String())
 	}
-	if err := (sweepReport{Warning: "3 refused"}).verdict(); err == nil || !strings.Contains(err.Error(), "3 refused") {
+	if err := (Report{Warning: "3 refused"}).verdict(); err == nil || !strings.Contains(err.Error(), "3 refused") {
 		t.Errorf("a capacity that is too low ends with %v", err)
 	}
 }
 
 func TestReasonsAreOfFramesThatNoModelJudged(t *testing.T) {
 	out := []load.Outcome{{Answered: true, Judged: true}, {Answered: true, Reason: "DEADLINE"}, {}, {Answered: true, Reason: "DEADLINE"}}
-	if got, want := countNames(reasons(out)), "2 DEADLINE, 1 without an answer"; got != want {
+	if got, want := cli.CountNames(reasons(out)), "2 DEADLINE, 1 without an answer"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -162,11 +106,11 @@ func TestSweepPointCountsWhatCameInTime(t *testing.T) {
 	if p.Goodput != 0.5 || p.Frames != 2 || p.Answered != 2 || p.P50 != 10 || p.Max != 100 {
 		t.Errorf("%+v: want half in time, 2 judged a second, 10 and 100 ms", p)
 	}
-	if err := (sweepReport{Points: []sweepPoint{p}}).verdict(); err == nil {
+	if err := (Report{Points: []Point{p}}).verdict(); err == nil {
 		t.Error("a node that misses half of its frames at half its capacity is well")
 	}
 	for goodput, well := range map[float64]bool{1: true, 0.995: false} {
-		if err := (sweepReport{Points: []sweepPoint{{Offered: 20, Goodput: goodput}}}).verdict(); (err == nil) != well {
+		if err := (Report{Points: []Point{{Offered: 20, Goodput: goodput}}}).verdict(); (err == nil) != well {
 			t.Errorf("goodput %v at a rate that was asked for: %v, want well %v", goodput, err, well)
 		}
 	}
@@ -204,7 +148,8 @@ func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 		}
 		up.Image.Release()
 		header := up.Msg.GetFrame().GetHeader()
-		// A camera on a busy machine says what it told its gate before the answer came, and waits until that is recorded.
+		// A camera on a busy machine says what it told its gate before the answer came, and waits until that is
+		// recorded.
 		announced, dropped := up.Msg.GetAnnounced(), up.Msg.GetDropped()
 		resp := &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{
 			Credits: 4, Recipes: []*assayv1.RecipeTerms{{Name: "hasty", Budget: durationpb.New(n.budget), Fallback: assayv1.Verdict_VERDICT_REVIEW, Ready: true}},
@@ -258,8 +203,8 @@ func TestCapacityIsOfFramesThatTheModelJudged(t *testing.T) {
 	}
 }
 
-// Frames that wait for each other in a closed loop have the time for it, whatever the recipe's budget; a budget that was asked
-// for, and the recipe's at a rate, hold.
+// Frames that wait for each other in a closed loop have the time for it, whatever the recipe's budget; a budget that
+// was asked for, and the recipe's at a rate, hold.
 func TestBenchWithoutARateHasNoHurry(t *testing.T) {
 	addr := refusing{enough: time.Minute, every: math.MaxUint64, budget: 30 * time.Millisecond}.serve(t)
 	for _, c := range []struct {
@@ -270,18 +215,29 @@ func TestBenchWithoutARateHasNoHurry(t *testing.T) {
 		{[]string{"--budget", "30ms"}, 3},
 		{[]string{"--rate", "40"}, 3},
 	} {
-		args := append([]string{"--addr", addr, "--json", "bench", "-r", "hasty", "--boards", "2", "--streams", "8", "--seconds", "0.3"}, c.flags...)
-		out, errs, status := assay(t, nil, args...)
-		var r struct{ Summary tally }
-		if err := json.Unmarshal([]byte(out), &r); err != nil {
-			t.Fatalf("%v: %v in %s%s", c.flags, err, out, errs)
+		args := append([]string{"-r", "hasty", "--boards", "2", "--streams", "8", "--seconds", "0.3"}, c.flags...)
+		var out strings.Builder
+		shared := &cli.App{Out: &out, JSON: true}
+		shared.UseLocalNode(addr)
+		cmd := Command(shared)
+		cmd.SilenceUsage, cmd.SilenceErrors = true, true
+		cmd.SetArgs(args)
+		status, errs := 0, cmd.ExecuteContext(t.Context())
+		if errors.As(errs, new(*cli.CheckError)) {
+			status = 3
+		} else if errs != nil {
+			t.Fatal(errs)
+		}
+		var r struct{ Summary cli.Tally }
+		if err := json.Unmarshal([]byte(out.String()), &r); err != nil {
+			t.Fatalf("%v: %v in %s", c.flags, err, &out)
 		}
 		judged := 0
 		if c.status == 0 {
 			judged = r.Summary.Frames
 		}
 		if status != c.status || r.Summary.Frames == 0 || r.Summary.Judged != judged {
-			t.Errorf("%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%s", c.flags, status, r.Summary.Judged, r.Summary.Frames, c.status, judged, errs)
+			t.Errorf("%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v", c.flags, status, r.Summary.Judged, r.Summary.Frames, c.status, judged, errs)
 		}
 	}
 }

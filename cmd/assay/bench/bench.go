@@ -1,4 +1,5 @@
-package main
+// Package bench is the command "assay bench": it loads a node and reports throughput and latency.
+package bench
 
 import (
 	"context"
@@ -13,14 +14,20 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/cmd/assay/cli"
+	"github.com/assay-vision/assay/cmd/usage"
 )
 
 // benchFrames is how many different pictures a benchmark holds in memory and sends round and round.
 const benchFrames = 64
 
-func (a *app) benchCommand() *cobra.Command {
-	var src sourceFlags
-	var cam cameraFlags
+type app struct{ *cli.App }
+
+// Command returns "assay bench".
+func Command(shared *cli.App) *cobra.Command {
+	a := &app{shared}
+	var src cli.SourceFlags
+	var cam cli.CameraFlags
 	var streams int
 	var seconds float64
 	var sweep sweepFlags
@@ -30,18 +37,18 @@ func (a *app) benchCommand() *cobra.Command {
 		Long:  benchHelp,
 		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
 			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-pictures/",
-		Args: args(0, 1, "at most one"),
+		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if streams < 1 || seconds <= 0 || src.rate < 0 {
-				return fmt.Errorf("%w: --streams must be at least 1, --seconds above 0, --rate not negative", errUsage)
+			if streams < 1 || seconds <= 0 || src.Rate < 0 {
+				return fmt.Errorf("%w: --streams must be at least 1, --seconds above 0, --rate not negative", usage.Err)
 			}
-			sweep.rate = src.rate
+			sweep.rate = src.Rate
 			if err := sweep.validate(streams); err != nil {
 				return err
 			}
-			rate := src.rate
-			src.rate, src.loop = 0, 1
-			source, err := src.open(args, cam.log(slog.LevelWarn))
+			rate := src.Rate
+			src.Rate, src.Loop = 0, 1
+			source, err := src.Open(args, cam.Log(slog.LevelWarn))
 			if err != nil {
 				return err
 			}
@@ -49,8 +56,8 @@ func (a *app) benchCommand() *cobra.Command {
 			if err := errors.Join(err, source.Close()); err != nil {
 				return err
 			}
-			if cam.recipe == "" && src.unnamed() {
-				return a.needRecipe(cmd.Context(), cam)
+			if cam.Recipe == "" && src.Unnamed() {
+				return a.NeedRecipe(cmd.Context(), cam)
 			}
 			length := time.Duration(seconds * float64(time.Second))
 			if len(sweep.loads) > 0 || sweep.pattern != "" {
@@ -60,10 +67,10 @@ func (a *app) benchCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	cam.register(f, "bench")
-	f.IntVar(&src.boards, "boards", 0, "number of rendered boards to send, instead of a folder")
-	f.StringVar(&src.csv, "csv", "", "table of the frames (default: frames.csv in the folder, if there is one)")
-	f.Float64Var(&src.rate, "rate", 0, "frames a second, all streams together (0: as fast as the node answers)")
+	cam.Register(f, "bench")
+	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send, instead of a folder")
+	f.StringVar(&src.CSV, "csv", "", "table of the frames (default: frames.csv in the folder, if there is one)")
+	f.Float64Var(&src.Rate, "rate", 0, "frames a second, all streams together (0: as fast as the node answers)")
 	f.IntVar(&streams, "streams", 2, "cameras")
 	f.Float64Var(&seconds, "seconds", 10, "time to send for; of each load of a sweep")
 	f.Float64SliceVar(&sweep.loads, "sweep", nil, "loads to show latency at, as shares of the highest rate, such as 0.1,0.5,0.8,0.9,1.0")
@@ -125,20 +132,20 @@ func (m *memory) Next(ctx context.Context) (camera.Shot, error) {
 	return shot, ctx.Err()
 }
 
-func (a *app) bench(ctx context.Context, cam cameraFlags, shots []camera.Shot, streams int, rate float64, length time.Duration) error {
-	if rate == 0 && cam.budget == 0 {
-		cam.budget = noHurry
+func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Shot, streams int, rate float64, length time.Duration) error {
+	if rate == 0 && cam.Budget == 0 {
+		cam.Budget = cli.NoBudget
 	}
-	sum := newTally()
+	sum := cli.NewTally()
 	var mu sync.Mutex
-	bar := progress(-1, "bench")
+	bar := cli.Progress(-1, "bench")
 	group, ctx := errgroup.WithContext(ctx)
 	until := time.Now().Add(length)
 	for i := range streams {
 		each := cam
-		each.camera = fmt.Sprintf("%s-%d", cam.camera, i+1)
+		each.Camera = fmt.Sprintf("%s-%d", cam.Camera, i+1)
 		group.Go(func() error {
-			s, err := a.open(ctx, each, nil)
+			s, err := a.OpenStream(ctx, each, nil)
 			if err != nil {
 				return err
 			}
@@ -149,14 +156,14 @@ func (a *app) bench(ctx context.Context, cam cameraFlags, shots []camera.Shot, s
 					return err
 				}
 			}
-			err = s.Run(ctx, stamped{src, cam.budget, true}, func(_ camera.Shot, o camera.Outcome) error {
+			err = s.Run(ctx, cli.Stamped{Source: src, Budget: cam.Budget, Simulated: true}, func(_ camera.Shot, o camera.Outcome) error {
 				mu.Lock()
 				defer mu.Unlock()
 				_ = bar.Add(1)
-				sum.add(o)
+				sum.Add(o)
 				return nil
 			})
-			return errors.Join(err, closeStream(ctx, s, 10*time.Second))
+			return errors.Join(err, cli.CloseStream(ctx, s, 10*time.Second))
 		})
 	}
 	err := group.Wait()
@@ -164,15 +171,15 @@ func (a *app) bench(ctx context.Context, cam cameraFlags, shots []camera.Shot, s
 	if err != nil {
 		return err
 	}
-	sum.finish()
+	sum.Finish()
 	size := int64(0)
 	for _, s := range shots {
 		size += int64(s.Frame.Image.Data.Len())
 	}
-	if a.json {
-		err = a.printJSON(map[string]any{"streams": streams, "rate": rate, "frames_per_second": float64(sum.Frames) / sum.Seconds, "picture_bytes": size / int64(len(shots)), "summary": sum})
+	if a.JSON {
+		err = a.PrintJSON(map[string]any{"streams": streams, "rate": rate, "frames_per_second": float64(sum.Frames) / sum.Seconds, "picture_bytes": size / int64(len(shots)), "summary": sum})
 	} else {
-		_, err = fmt.Fprintf(a.out, "%d streams, %d different pictures of %d bytes on average: %.1f frames/s\n%s\n", streams, len(shots), size/int64(len(shots)), float64(sum.Frames)/sum.Seconds, sum)
+		_, err = fmt.Fprintf(a.Out, "%d streams, %d different pictures of %d bytes on average: %.1f frames/s\n%s\n", streams, len(shots), size/int64(len(shots)), float64(sum.Frames)/sum.Seconds, sum)
 	}
-	return errors.Join(err, sum.verdict())
+	return errors.Join(err, sum.Check())
 }

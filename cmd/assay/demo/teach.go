@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"context"
@@ -12,11 +12,14 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic/parts"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// The demo of a taught model: how many good covers it learns from, and how many of each kind come past its camera afterwards.
+// The demo of a taught model: how many good covers it learns from, and how many of each kind come past its camera
+// afterwards.
 const (
 	coversToLearn = 20
 	goodCovers    = 16
@@ -27,7 +30,7 @@ const (
 func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 	dir := d.dir
 	good, fresh := filepath.Join(dir, "good-covers"), filepath.Join(dir, "new-covers")
-	fmt.Fprintf(a.out, "Drawing pump covers into %s ...\n", dir)
+	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", dir)
 	if err := drawCovers(good, 0, parts.Good, coversToLearn); err != nil {
 		return err
 	}
@@ -46,31 +49,31 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 		}
 		next += n
 	}
-	program, err := beside("assayd")
+	program, err := siblingProgram("assayd")
 	if err != nil {
 		return err
 	}
 	models, recipes := filepath.Join(dir, "models"), filepath.Join(dir, "recipes")
 	lesson := exec.CommandContext(ctx, program, "teach", "--name", "cover", "--models", models, "--recipes", recipes, good)
 	lesson.Stdout, lesson.Stderr = os.Stdout, os.Stderr
-	fmt.Fprintf(a.out, "$ assayd teach --name cover good-covers/\n")
+	fmt.Fprintf(a.Out, "$ assayd teach --name cover good-covers/\n")
 	if err := lesson.Run(); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
-	node, err := startNode(ctx, program, dir, sayWaiting, "models.dir="+models)
+	node, err := childnode.Start(ctx, program, dir, reportWaiting, "models.dir="+models)
 	if err != nil {
 		return err
 	}
-	defer node.stop()
-	a.own(node.grpc)
-	fmt.Fprintf(a.out, "\nA node is up at %s with that model, and %d new covers come past its camera.\n\n", node.grpc, len(truth))
+	defer node.Stop()
+	a.UseLocalNode(node.GRPC)
+	fmt.Fprintf(a.Out, "\nA node is up at %s with that model, and %d new covers come past its camera.\n\n", node.GRPC, len(truth))
 	called := filepath.Join(dir, "called-covers")
 	verdict, err := a.streamCovers(ctx, fresh, called, truth)
 	if err != nil {
 		return err
 	}
 	if d.kept {
-		fmt.Fprintf(a.out, "What was called lies in %s, drawn on each cover.\n", called)
+		fmt.Fprintf(a.Out, "What was called lies in %s, drawn on each cover.\n", called)
 	}
 	if d.stay == 0 {
 		a.afterwards("demo --teach", dir, d.kept, "models.dir="+models)
@@ -108,33 +111,34 @@ func drawCovers(dir string, first int, d parts.Defect, n int) error {
 	return nil
 }
 
-// streamCovers shows the verdict on each cover beside the truth, and draws the called ones into the folder drawn. It is not well where a defective one passed or most good ones did not.
+// streamCovers shows the verdict on each cover beside the truth, and draws the called ones into the folder drawn. It is
+// not well where a defective one passed or most good ones did not.
 func (a *app) streamCovers(ctx context.Context, dir, drawn string, truth map[string]parts.Defect) (notWellOrNil, err error) {
 	source, err := camera.NewFolder(camera.FolderConfig{Dir: dir})
 	if err != nil {
 		return nil, err
 	}
 	defer source.Close()
-	s, err := a.open(ctx, cameraFlags{line: "demo", station: "covers", camera: "cam-1", recipe: "cover", patience: demoPatience}, func(c *camera.StreamConfig) {
+	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "covers", Camera: "cam-1", Recipe: "cover", ConnectTimeout: frameTimeout}, func(c *camera.StreamConfig) {
 		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
 	})
 	if err != nil {
 		return nil, err
 	}
-	rows := a.newGrid(column{name: "SERIAL", width: 11}, column{name: "VERDICT", width: 12}, column{name: "SCORE", width: 6}, column{name: "TRUTH", width: lastColumn})
-	if err := rows.header(); err != nil {
+	rows := a.NewGrid(cli.Column{Name: "SERIAL", Width: 11}, cli.Column{Name: "VERDICT", Width: 12}, cli.Column{Name: "SCORE", Width: 6}, cli.Column{Name: "TRUTH", Width: cli.LastColumn})
+	if err := rows.Header(); err != nil {
 		return nil, err
 	}
-	sum, called := newTally(), map[string]inspection.ResultID{}
+	sum, called := cli.NewTally(), map[string]inspection.ResultID{}
 	passed, falsely, defective, good := 0, 0, 0, 0
-	err = s.Run(ctx, stamped{Source: source, budget: demoPatience}, func(_ camera.Shot, o camera.Outcome) error {
-		sum.add(o)
+	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
+		sum.Add(o)
 		is := truth[o.Frame.Serial]
 		score := ""
 		if o.Answer != nil && len(o.Answer.Judgement.Defects) > 0 {
 			score = fmt.Sprintf("%.2f", o.Answer.Judgement.Defects[0].Score)
 		}
-		if byModel(o) {
+		if cli.ByModel(o) {
 			pass := o.Verdict == inspection.Pass
 			if !pass {
 				called[o.Frame.Serial] = o.Answer.ID
@@ -152,20 +156,20 @@ func (a *app) streamCovers(ctx context.Context, dir, drawn string, truth map[str
 				}
 			}
 		}
-		return rows.row(o.Frame.Serial, o.Verdict.String(), score, string(is))
+		return rows.Row(o.Frame.Serial, o.Verdict.String(), score, string(is))
 	})
-	if err := errors.Join(err, closeStream(ctx, s, demoPatience)); err != nil {
+	if err := errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)); err != nil {
 		return nil, err
 	}
-	sum.finish()
-	fmt.Fprintf(a.out, "\n%s\n%d of %d defective covers were held back, %d of %d good ones too.\n", sum, defective-passed, defective, falsely, good)
+	sum.Finish()
+	fmt.Fprintf(a.Out, "\n%s\n%d of %d defective covers were held back, %d of %d good ones too.\n", sum, defective-passed, defective, falsely, good)
 	if err := a.drawCalled(ctx, called, drawn); err != nil {
 		return nil, err
 	}
 	if passed > 0 || 2*falsely > good {
-		return &notWell{fmt.Sprintf("%d defective covers passed, and %d of %d good ones did not", passed, falsely, good)}, nil
+		return &cli.CheckError{Reason: fmt.Sprintf("%d defective covers passed, and %d of %d good ones did not", passed, falsely, good)}, nil
 	}
-	return sum.verdict(), nil
+	return sum.Check(), nil
 }
 
 // drawCalled draws what was called on each cover, as `results --picture` does.
@@ -173,13 +177,13 @@ func (a *app) drawCalled(ctx context.Context, called map[string]inspection.Resul
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("draw what was called: %w", err)
 	}
-	conn, err := a.dial()
+	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	for serial, id := range called {
-		if err := a.drawResult(ctx, assayv1.NewResultServiceClient(conn), string(id), filepath.Join(dir, serial+".png")); err != nil {
+		if err := a.DrawResult(ctx, assayv1.NewResultServiceClient(conn), string(id), filepath.Join(dir, serial+".png")); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"math/rand/v2"
@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// maxSample bounds the times that a sample keeps: 2 MiB. Of that many the quantiles are exact; of more, a p99 lies between
-// the true p98.96 and p99.04, 19 times of 20.
+// maxSample bounds the times that a sample keeps: 2 MiB. Of that many the quantiles are exact; of more, a p99 lies
+// between the true p98.96 and p99.04, 19 times of 20.
 const maxSample = 1 << 18
 
-// sample keeps times of a run of any length for its quantiles: all of them as long as there is room, then each that ever came
-// with the same chance (Vitter's algorithm R). The longest is always exact.
+// sample keeps times of a run of any length for its quantiles: all of them as long as there is room, then each that
+// ever came with the same chance (Vitter's algorithm R). The longest is always exact.
 type sample struct {
 	kept []time.Duration
 	seen int64

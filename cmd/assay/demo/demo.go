@@ -1,4 +1,5 @@
-package main
+// Package demo is the command "assay demo": it starts nodes and plays a line, a cluster, an MES or a training run.
+package demo
 
 import (
 	"context"
@@ -6,6 +7,7 @@ import (
 	"fmt"
 	"image"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -21,15 +23,19 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/cmd/usage"
 	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const (
 	// demoBudget is the recipe's, which a user may go on with: the time from a board's sending to its verdict.
 	demoBudget = 2 * time.Second
-	// demoPatience is the boards' own: the demo shows what the model finds, also on a machine that is slow or busy.
-	demoPatience = 5 * time.Minute
+	// frameTimeout is the boards' own: the demo shows what the model finds, also on a machine that is slow or busy.
+	frameTimeout = 5 * time.Minute
 )
 
 // demoFound is the share of planted defects that must be found for the demo to end well. A model that never finds
@@ -39,7 +45,26 @@ const demoFound = 0.8
 // demoIoU is the overlap above which a defect counts as found, as for the real data that the model was trained on.
 const demoIoU = 0.33
 
-func (a *app) demoCommand() *cobra.Command {
+// Commands are the parts of other commands that the demos show.
+type Commands struct {
+	// Receive serves webhooks until ctx ends, and PrintPart prints one, as "assay receive" does.
+	Receive   func(ctx context.Context, lis net.Listener, secrets [][]byte, take func(string, *assayv1.Part) error) error
+	PrintPart func(id string, p *assayv1.Part) error
+	// DrawResult writes a result's image with its defects to a file.
+	DrawResult func(ctx context.Context, client assayv1.ResultServiceClient, id, file string) error
+}
+
+type app struct {
+	*cli.App
+	Commands
+}
+
+// hints are commands to try next, each with what it shows.
+type hints [][2]string
+
+// Command returns "assay demo".
+func Command(shared *cli.App, others Commands) *cobra.Command {
+	a := &app{shared, others}
 	var boards int
 	var stay float64
 	var dir string
@@ -53,17 +78,17 @@ func (a *app) demoCommand() *cobra.Command {
 			"machine it takes longer, no more: each board may take five minutes.\n\n" +
 			"Exit status: 0 all frames judged and at least 80 % of the defects found, 3 not so, 1 an error.",
 		Example: "  assay demo --stay 600\n  assay demo --dir my-demo --boards 20",
-		Args:    args(0, 0, "none"),
+		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if text := os.Getenv("DEMO_SECONDS"); text != "" && !cmd.Flags().Changed("stay") {
 				seconds, err := strconv.ParseFloat(text, 64)
 				if err != nil || seconds < 0 {
-					return fmt.Errorf("%w: DEMO_SECONDS=%q: give a number of seconds", errUsage, text)
+					return fmt.Errorf("%w: DEMO_SECONDS=%q: give a number of seconds", usage.Err, text)
 				}
 				stay = seconds
 			}
-			if a.json {
-				return fmt.Errorf("%w: demo has no --json: use 'assay stream --json' and 'assay results --json' against a node", errUsage)
+			if a.JSON {
+				return fmt.Errorf("%w: demo has no --json: use 'assay stream --json' and 'assay results --json' against a node", usage.Err)
 			}
 			if stay < 0 && !term.IsTerminal(int(os.Stdout.Fd())) {
 				stay = 0
@@ -103,14 +128,15 @@ type demoRun struct {
 	stay   float64 // seconds to keep the nodes up afterwards; negative: until Ctrl-C
 }
 
-// audience ends a demo when whoever read its output is gone. SIGPIPE does not tell: writing to a node that was killed gives it too.
-type audience struct {
+// cancelingWriter ends a demo when whoever read its output is gone. SIGPIPE does not tell: writing to a node that was
+// killed gives it too.
+type cancelingWriter struct {
 	io.Writer
 	gone context.CancelCauseFunc
 }
 
 // Write implements io.Writer.
-func (w audience) Write(b []byte) (int, error) {
+func (w cancelingWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	if err != nil {
 		w.gone(fmt.Errorf("nobody reads the output any more: %w", err))
@@ -122,7 +148,7 @@ func (w audience) Write(b []byte) (int, error) {
 func (a *app) demo(ctx context.Context, d demoRun, run func(context.Context, demoRun) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	a.out = audience{a.out, stop}
+	a.Out = cancelingWriter{a.Out, stop}
 	pipes := make(chan os.Signal, 1) // nobody reads it: the signal would end the program before its nodes
 	signal.Notify(pipes, syscall.SIGPIPE)
 	defer signal.Stop(pipes)
@@ -147,17 +173,17 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 	if err := writeDemoRecipe(filepath.Join(d.dir, "recipes"), source.Series()); err != nil {
 		return err
 	}
-	program, err := beside("assayd")
+	program, err := siblingProgram("assayd")
 	if err != nil {
 		return err
 	}
-	node, err := startNode(ctx, program, d.dir, sayWaiting)
+	node, err := childnode.Start(ctx, program, d.dir, reportWaiting)
 	if err != nil {
 		return err
 	}
-	defer node.stop()
-	a.own(node.grpc)
-	fmt.Fprintf(a.out, "A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n", node.grpc, d.boards, source.Series().Products())
+	defer node.Stop()
+	a.UseLocalNode(node.GRPC)
+	fmt.Fprintf(a.Out, "A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n", node.GRPC, d.boards, source.Series().Products())
 	verdict, err := a.demoStream(ctx, source)
 	if err != nil {
 		return err
@@ -171,8 +197,8 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 	return verdict
 }
 
-// sayWaiting tells what a node waits for.
-func sayWaiting(what string) { fmt.Fprintln(os.Stderr, "assay:", what) }
+// reportWaiting tells what a node waits for.
+func reportWaiting(what string) { fmt.Fprintln(os.Stderr, "assay:", what) }
 
 func writeDemoRecipe(dir string, series *synthetic.Series) error {
 	return series.WriteRecipe(dir, "demo-board", demoBudget)
@@ -180,25 +206,25 @@ func writeDemoRecipe(dir string, series *synthetic.Series) error {
 
 // demoStream streams the boards and returns, beside what went wrong, what is not well with the outcome.
 func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (notWellOrNil, err error) {
-	s, err := a.open(ctx, cameraFlags{line: "demo", station: "aoi", camera: "cam-1", recipe: "demo-board", patience: demoPatience}, func(c *camera.StreamConfig) {
+	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, func(c *camera.StreamConfig) {
 		c.MaxFrames = runtime.GOMAXPROCS(0) + 1 // one for each core that judges and one on its way; more would only wait
 	})
 	if err != nil {
 		return nil, err
 	}
 	called := 40
-	if a.width > 0 && a.width < 100 {
+	if a.Width > 0 && a.Width < 100 {
 		called = 22
 	}
-	rows := a.newGrid(column{name: "SERIAL", width: 11}, column{name: "VERDICT", width: 12}, column{name: "MS", width: 8}, column{name: whyColumn, width: called}, column{name: "TRUTH", width: lastColumn})
-	if err := rows.header(); err != nil {
+	rows := a.NewGrid(cli.Column{Name: "SERIAL", Width: 11}, cli.Column{Name: "VERDICT", Width: 12}, cli.Column{Name: "MS", Width: 8}, cli.Column{Name: cli.WhyColumn, Width: called}, cli.Column{Name: "TRUTH", Width: cli.LastColumn})
+	if err := rows.Header(); err != nil {
 		return nil, err
 	}
-	sum, score := newTally(), demoScore{}
-	err = s.Run(ctx, stamped{Source: source, budget: demoPatience}, func(_ camera.Shot, o camera.Outcome) error {
+	sum, score := cli.NewTally(), demoScore{}
+	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
 		truth, _ := source.Truth(o.Frame.Serial)
 		marks := source.Marks(o.Frame.Serial)
-		sum.add(o)
+		sum.Add(o)
 		score.add(truth, marks, o)
 		names := make([]string, len(truth))
 		for i, d := range truth {
@@ -206,32 +232,32 @@ func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (notWell
 		}
 		var found []string
 		if o.Answer != nil {
-			found = classes(o.Answer.Judgement.Called())
+			found = cli.Classes(o.Answer.Judgement.Called())
 		}
-		return rows.row(o.Frame.Serial, o.Verdict.String(), milliseconds(o.Latency), told(byModel(o), found, string(o.Reason), outcomeWhy(o)), truthText(names, len(marks)))
+		return rows.Row(o.Frame.Serial, o.Verdict.String(), cli.Milliseconds(o.Latency), cli.VerdictSummary(cli.ByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)), truthText(names, len(marks)))
 	})
-	if err := errors.Join(err, closeStream(ctx, s, demoPatience)); err != nil {
+	if err := errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)); err != nil {
 		return nil, err
 	}
-	sum.finish()
-	fmt.Fprintf(a.out, "\n%s\n", sum)
-	a.printUnjudged(sum)
-	return score.verdict(a.out, sum)
+	sum.Finish()
+	fmt.Fprintf(a.Out, "\n%s\n", sum)
+	a.PrintUnjudged(sum)
+	return score.verdict(a.Out, sum)
 }
 
 // truthText says what was planted on a board: "2 short, 1 open, 1 harmless".
 func truthText(defects []string, harmless int) string {
 	switch {
 	case harmless == 0:
-		return countNames(defects)
+		return cli.CountNames(defects)
 	case len(defects) == 0:
 		return fmt.Sprintf("%d harmless", harmless)
 	}
-	return fmt.Sprintf("%s, %d harmless", countNames(defects), harmless)
+	return fmt.Sprintf("%s, %d harmless", cli.CountNames(defects), harmless)
 }
 
-// demoScore compares what was called with the truth, on the boards that the model judged. A defect on another one was not
-// missed: nobody looked for it.
+// demoScore compares what was called with the truth, on the boards that the model judged. A defect on another one was
+// not missed: nobody looked for it.
 type demoScore struct {
 	boards   int // judged
 	truths   []eval.Truth
@@ -241,7 +267,7 @@ type demoScore struct {
 }
 
 func (g *demoScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o camera.Outcome) {
-	if !byModel(o) {
+	if !cli.ByModel(o) {
 		g.unjudged += len(truth)
 		return
 	}
@@ -260,16 +286,16 @@ func (g *demoScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o came
 }
 
 // verdict prints the comparison and says what is not well with it, or with the run.
-func (g *demoScore) verdict(out io.Writer, sum *tally) (notWellOrNil, err error) {
+func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (notWellOrNil, err error) {
 	if g.boards == 0 {
-		return sum.verdict(), nil
+		return sum.Check(), nil
 	}
 	report, err := eval.Evaluate(synthetic.Classes(), g.truths, g.found, demoIoU)
 	if err != nil {
 		return nil, fmt.Errorf("compare with the truth: %w", err)
 	}
 	c := report.Total
-	fmt.Fprintf(out, "Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n", c.Right, c.Right+c.Missed, percent(c.Recall()), c.Wrong)
+	fmt.Fprintf(out, "Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n", c.Right, c.Right+c.Missed, cli.Percent(c.Recall()), c.Wrong)
 	if g.harmless > 0 {
 		fmt.Fprintf(out, "%d of these false calls are dust and scratches, planted as harmless marks: a person has to wave them through.\n", g.harmless)
 	}
@@ -277,13 +303,13 @@ func (g *demoScore) verdict(out io.Writer, sum *tally) (notWellOrNil, err error)
 		fmt.Fprintf(out, "Nobody looked for %d more defects: they are on boards that were not judged.\n", g.unjudged)
 	}
 	if c.Right+c.Missed > 0 && !(c.Recall() >= demoFound) {
-		return &notWell{fmt.Sprintf("only %s %% of the planted defects were found, want at least %.0f %%", percent(c.Recall()), 100*demoFound)}, nil
+		return &cli.CheckError{Reason: fmt.Sprintf("only %s %% of the planted defects were found, want at least %.0f %%", cli.Percent(c.Recall()), 100*demoFound)}, nil
 	}
-	return sum.verdict(), nil
+	return sum.Check(), nil
 }
 
-// beside is a program that lies beside this one.
-func beside(name string) (string, error) {
+// siblingProgram is a program that lies beside this one.
+func siblingProgram(name string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", fmt.Errorf("find %s: %w", name, err)
@@ -291,37 +317,24 @@ func beside(name string) (string, error) {
 	return filepath.Join(filepath.Dir(self), name), nil
 }
 
-// self is how the user may call this program.
-func self() string {
-	program, err := os.Executable()
-	if err != nil {
-		return "assay"
-	}
-	if cwd, err := os.Getwd(); err == nil {
-		if rel, err := filepath.Rel(cwd, program); err == nil && !strings.HasPrefix(rel, "..") {
-			return rel
-		}
-	}
-	return program
-}
-
 // whereNext says what can be looked at while the node is up.
-func (a *app) whereNext(n *childNode, dir, recipe string) {
-	node := self() + " --addr " + n.grpc
-	a.next("Where to look next, while the node is up:", messages{
+func (a *app) whereNext(n *childnode.Node, dir, recipe string) {
+	node := cli.Self() + " --addr " + n.GRPC
+	a.next("Where to look next, while the node is up:", hints{
 		{node + " results --verdict FAIL,REVIEW", "what was recorded; 'results ID' shows one with its evidence"},
 		{node + " status", "how the node is"},
-		{"curl http://" + n.http + "/metrics", "its counters and timings"},
+		{"curl http://" + n.HTTP + "/metrics", "its counters and timings"},
 		{filepath.Join(dir, "recipes", recipe+".yaml"), "the recipe: edit it, and a new revision comes into force"},
 	})
-	fmt.Fprintf(a.out, "\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n  http://%s/\n", n.http)
+	fmt.Fprintf(a.Out, "\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n  http://%s/\n", n.HTTP)
 }
 
-// afterwards says what can be done once the node of a demo has ended. settings are those that it had beside its data and recipes.
+// afterwards says what can be done once the node of a demo has ended. settings are those that it had beside its data
+// and recipes.
 func (a *app) afterwards(demo, dir string, kept bool, settings ...string) {
-	next := messages{{self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes to be looked at"}}
+	next := hints{{cli.Self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes to be looked at"}}
 	if kept {
-		node := filepath.Join(filepath.Dir(self()), "assayd")
+		node := filepath.Join(filepath.Dir(cli.Self()), "assayd")
 		if !strings.Contains(node, string(filepath.Separator)) {
 			node = "." + string(filepath.Separator) + node
 		}
@@ -330,18 +343,18 @@ func (a *app) afterwards(demo, dir string, kept bool, settings ...string) {
 		}
 		next = append(next, [2]string{node, "a node with the demo's recipe and what was recorded"})
 	} else {
-		next = append(next, [2]string{self() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"})
+		next = append(next, [2]string{cli.Self() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"})
 	}
 	a.next("The node has done its work and ends now. Where to look next:", next)
 }
 
 // next prints commands, each with what it gives on a line of its own.
-func (a *app) next(title string, commands messages) {
-	fmt.Fprintf(a.out, "\n%s\n", title)
+func (a *app) next(title string, commands hints) {
+	fmt.Fprintf(a.Out, "\n%s\n", title)
 	for _, c := range commands {
-		fmt.Fprintf(a.out, "  %s\n      %s\n", c[0], c[1])
+		fmt.Fprintf(a.Out, "  %s\n      %s\n", c[0], c[1])
 	}
-	fmt.Fprintln(a.out, "Your own product, camera or model: README.md.")
+	fmt.Fprintln(a.Out, "Your own product, camera or model: README.md.")
 }
 
 // wait keeps the node up: for so many seconds, or, when that is negative, until Ctrl-C.

@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -22,7 +23,8 @@ const (
 	measureEvery = 4 * time.Second
 )
 
-// otherStation has its camera at a node that is not killed. It measures good boards, and asks for the last one all the time.
+// otherStation has its camera at a node that is not killed. It measures good boards, and asks for the last one all the
+// time.
 type otherStation struct {
 	name   string
 	source *synthetic.Source
@@ -32,7 +34,8 @@ type otherStation struct {
 	yeses  []time.Duration // each from the first question until the yes
 }
 
-// besideOtherStations calls run while a station works at each of the nodes, and returns how long each of their yeses took.
+// besideOtherStations calls run while a station works at each of the nodes, and returns how long each of their yeses
+// took.
 func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run func(context.Context) error) (yeses []time.Duration, err error) {
 	if len(nodes) == 0 {
 		return nil, run(ctx)
@@ -44,17 +47,17 @@ func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run fun
 		return nil, err
 	}
 	defer s.source.Close()
-	conn, err := nodes[0].dial()
+	conn, err := nodes[0].Dial()
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
 	s.parts = assayv1.NewPartServiceClient(conn)
-	flags := cameraFlags{nodes: []string{nodes[0].grpc}, line: "demo", station: s.name, camera: "cam-1", recipe: "demo-board", patience: demoPatience}
-	if s.stream, err = a.open(ctx, flags, nil); err != nil {
+	flags := cli.CameraFlags{Nodes: []string{nodes[0].GRPC}, Line: "demo", Station: s.name, Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}
+	if s.stream, err = a.OpenStream(ctx, flags, nil); err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, closeStream(ctx, s.stream, demoPatience)) }()
+	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s.stream, frameTimeout)) }()
 	if err := s.measure(ctx); err != nil {
 		return nil, err
 	}
@@ -93,7 +96,7 @@ func (s *otherStation) measure(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		shot.Frame.Budget = demoPatience
+		shot.Frame.Budget = frameTimeout
 		t, err := s.stream.Send(ctx, shot.Frame)
 		shot.Frame.Image.Data.Release()
 		if err != nil {
@@ -108,7 +111,7 @@ func (s *otherStation) measure(ctx context.Context) error {
 			return nil
 		}
 	}
-	return &notWell{fmt.Sprintf("none of %d good boards passed at station %s", tries, s.name)}
+	return &cli.CheckError{Reason: fmt.Sprintf("none of %d good boards passed at station %s", tries, s.name)}
 }
 
 // ask waits for a yes. Refusals count as time, so a slow machine shows in the figure and does not fail the demo.
@@ -137,12 +140,12 @@ func (o *outage) at(ctx context.Context, trigger int) (err error) {
 		if o.killed, err = o.nodes.holder(ctx); err != nil {
 			return err
 		}
-		o.nodes[o.killed].kill()
+		o.nodes[o.killed].Kill()
 		fmt.Fprintf(o.out, "%s holds the camera's stream and has not answered yet: SIGKILL.\n", clusterNode(o.killed))
 	}
 	if trigger != 2*o.killAt {
 		return nil
 	}
 	fmt.Fprintf(o.out, "%s is started again.\n", clusterNode(o.killed))
-	return o.nodes[o.killed].again()
+	return o.nodes[o.killed].Restart()
 }

@@ -1,4 +1,5 @@
-package main
+// Package childnode runs assayd as a child process, for the demos and for tests of the command line.
+package childnode
 
 import (
 	"bytes"
@@ -19,50 +20,54 @@ import (
 
 	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+
+	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
 const (
-	// nodePatience is how long a node may take until it judges. Loading and measuring the model takes seconds on a quiet machine.
-	nodePatience = 15 * time.Minute
-	// drainPatience is what docs/operations.md gives a node after SIGTERM.
-	drainPatience = time.Minute
-	// sayAgain is how often the same reason for waiting is said.
-	sayAgain = 15 * time.Second
+	// readyTimeout is how long a node may take until it judges. Loading and measuring the model takes seconds on a
+	// quiet machine.
+	readyTimeout = 15 * time.Minute
+	// drainTimeout is what docs/operations.md gives a node after SIGTERM.
+	drainTimeout = time.Minute
+	// reportInterval is how often the same reason for waiting is said.
+	reportInterval = 15 * time.Second
 )
 
-// childNode is an assayd that this program started. It ends with this program, however that ends.
-type childNode struct {
+// Node is an assayd that this program started. It ends with this program, however that ends.
+type Node struct {
 	cmd        *exec.Cmd
 	log        *bytes.Buffer // of the child's standard error; read after it ended
 	done       chan struct{}
-	grpc, http string
+	GRPC, HTTP string
 }
 
-// startNode starts an assayd on free ports and waits until it judges; say is told what it waits for. settings are further ones, key=value.
-func startNode(ctx context.Context, program, dir string, say func(string), settings ...string) (*childNode, error) {
-	n, err := launchNode(program, dir, settings...)
+// Start starts an assayd on free ports and waits until it judges; say is told what it waits for. settings are further
+// ones, key=value.
+func Start(ctx context.Context, program, dir string, say func(string), settings ...string) (*Node, error) {
+	n, err := Launch(program, dir, settings...)
 	if err != nil {
 		return nil, err
 	}
-	if err := n.ready(ctx, say); err != nil {
-		n.stop()
+	if err := n.WaitReady(ctx, say); err != nil {
+		n.Stop()
 		return nil, fmt.Errorf("%w\n%s", err, n.log)
 	}
 	return n, nil
 }
 
-// launchNode starts an assayd on free ports.
-func launchNode(program, dir string, settings ...string) (*childNode, error) {
+// Launch starts an assayd on free ports.
+func Launch(program, dir string, settings ...string) (*Node, error) {
 	if _, err := os.Stat(program); err != nil {
 		return nil, fmt.Errorf("there is no assayd: run 'make build' first: %w", err)
 	}
-	ports, err := freeAddrs(2)
+	ports, err := FreeAddrs(2)
 	if err != nil {
 		return nil, err
 	}
-	n := &childNode{log: &bytes.Buffer{}, done: make(chan struct{}), grpc: ports[0], http: ports[1]}
+	n := &Node{log: &bytes.Buffer{}, done: make(chan struct{}), GRPC: ports[0], HTTP: ports[1]}
 	n.cmd = exec.Command(program, "--set", "node.name=demo", "--set", "node.data_dir="+filepath.Join(dir, "data"),
-		"--set", "recipes.dir="+filepath.Join(dir, "recipes"), "--set", "listen.grpc="+n.grpc, "--set", "listen.http="+n.http)
+		"--set", "recipes.dir="+filepath.Join(dir, "recipes"), "--set", "listen.grpc="+n.GRPC, "--set", "listen.http="+n.HTTP)
 	for _, s := range settings {
 		n.cmd.Args = append(n.cmd.Args, "--set", s)
 	}
@@ -77,7 +82,7 @@ func launchNode(program, dir string, settings ...string) (*childNode, error) {
 
 // start starts the program and waits for its end, both on one thread that lives as long: what the kernel takes for the
 // parent's end is that of the thread which started the child.
-func (n *childNode) start() error {
+func (n *Node) start() error {
 	started, cmd, done := make(chan error, 1), n.cmd, n.done
 	go func() {
 		runtime.LockOSThread()
@@ -92,23 +97,23 @@ func (n *childNode) start() error {
 	return <-started
 }
 
-// dial connects to the node, which runs on this machine and wants no credential.
-func (n *childNode) dial() (*grpc.ClientConn, error) {
-	return wire.Connect(n.grpc, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20)))
+// Dial connects to the node, which runs on this machine and wants no credential.
+func (n *Node) Dial() (*grpc.ClientConn, error) {
+	return wire.Connect(n.GRPC, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20)))
 }
 
-// ready waits until the node is ready, or will not be without help.
-func (n *childNode) ready(ctx context.Context, say func(string)) error {
-	conn, err := n.dial()
+// WaitReady waits until the node is ready, or will not be without help.
+func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
+	conn, err := n.Dial()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	start := time.Now()
-	deadline := time.After(nodePatience)
+	deadline := time.After(readyTimeout)
 	why, said := "it is starting", time.Time{}
 	for {
-		reasons, waits, err := standing(ctx, conn)
+		reasons, waits, err := readiness(ctx, conn)
 		switch {
 		case err == nil && len(reasons) == 0:
 			return nil
@@ -119,7 +124,7 @@ func (n *childNode) ready(ctx context.Context, say func(string)) error {
 				why, said = now, time.Time{}
 			}
 		}
-		if time.Since(said) >= sayAgain {
+		if time.Since(said) >= reportInterval {
 			say(fmt.Sprintf("waiting for the node, %.0f s so far: %s", time.Since(start).Seconds(), why))
 			said = time.Now()
 		}
@@ -127,7 +132,7 @@ func (n *childNode) ready(ctx context.Context, say func(string)) error {
 		case <-n.done:
 			return errors.New("the node ended")
 		case <-deadline:
-			return fmt.Errorf("the node is not ready after %v: %s", nodePatience, why)
+			return fmt.Errorf("the node is not ready after %v: %s", readyTimeout, why)
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(50 * time.Millisecond):
@@ -135,9 +140,9 @@ func (n *childNode) ready(ctx context.Context, say func(string)) error {
 	}
 }
 
-// standing asks a node why it is not ready, and whether that will pass without anybody's help.
-func standing(ctx context.Context, conn *grpc.ClientConn) (reasons []string, waits bool, err error) {
-	ctx, cancel := call(ctx)
+// readiness asks a node why it is not ready, and whether that will pass without anybody's help.
+func readiness(ctx context.Context, conn *grpc.ClientConn) (reasons []string, waits bool, err error) {
+	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
 	conn.ResetConnectBackoff() // the node may have begun to listen since
 	list, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
@@ -151,14 +156,14 @@ func standing(ctx context.Context, conn *grpc.ClientConn) (reasons []string, wai
 	return status.GetReasons(), slices.ContainsFunc(list.GetRecipes(), (*assayv1.Recipe).GetLoading), nil
 }
 
-// kill ends the node as a pulled plug does.
-func (n *childNode) kill() {
+// Kill ends the node as a pulled plug does.
+func (n *Node) Kill() {
 	_ = n.cmd.Process.Kill()
 	<-n.done
 }
 
-// again starts a node that has ended with the same settings, on the same ports and data.
-func (n *childNode) again() error {
+// Restart starts a node that has ended with the same settings, on the same ports and data.
+func (n *Node) Restart() error {
 	old := n.cmd
 	n.cmd, n.done = exec.Command(old.Path, old.Args[1:]...), make(chan struct{})
 	n.cmd.Stderr, n.cmd.SysProcAttr = old.Stderr, old.SysProcAttr
@@ -168,17 +173,18 @@ func (n *childNode) again() error {
 	return nil
 }
 
-func (n *childNode) stop() {
+// Stop drains the node, and kills it if that takes more than a minute.
+func (n *Node) Stop() {
 	_ = n.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-n.done:
-	case <-time.After(drainPatience):
-		n.kill()
+	case <-time.After(drainTimeout):
+		n.Kill()
 	}
 }
 
-// freeAddrs returns loopback addresses whose ports were free a moment ago.
-func freeAddrs(n int) ([]string, error) {
+// FreeAddrs returns loopback addresses whose ports were free a moment ago.
+func FreeAddrs(n int) ([]string, error) {
 	var open []net.Listener // until all are known, so that they differ
 	defer func() {
 		for _, l := range open {

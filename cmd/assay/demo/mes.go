@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"bytes"
@@ -16,6 +16,8 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -52,32 +54,32 @@ func (a *app) demoMES(ctx context.Context, d demoRun) error {
 	if err := os.WriteFile(secretFile, []byte(base64.StdEncoding.EncodeToString(secret)+"\n"), 0o600); err != nil {
 		return err
 	}
-	at, err := freeAddrs(1)
+	at, err := childnode.FreeAddrs(1)
 	if err != nil {
 		return err
 	}
-	program, err := beside("assayd")
+	program, err := siblingProgram("assayd")
 	if err != nil {
 		return err
 	}
-	node, err := startNode(ctx, program, d.dir, sayWaiting, fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+at[0]+"/", secretFile))
+	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+at[0]+"/", secretFile))
 	if err != nil {
 		return err
 	}
-	defer node.stop()
-	a.own(node.grpc)
-	fmt.Fprintf(a.out, "A node is up at %s. It has to tell an MES of each part, and nobody listens there yet.\n", node.grpc)
+	defer node.Stop()
+	a.UseLocalNode(node.GRPC)
+	fmt.Fprintf(a.Out, "A node is up at %s. It has to tell an MES of each part, and nobody listens there yet.\n", node.GRPC)
 	if err := a.sendDemoParts(ctx, source); err != nil {
 		return err
 	}
-	if err := errors.Join(a.askDemoParts(ctx), a.tellDemoParts(ctx, at[0], secret)); err != nil {
+	if err := errors.Join(a.askDemoParts(ctx), a.deliverParts(ctx, at[0], secret)); err != nil {
 		return err
 	}
 	if d.stay != 0 {
-		a.next("Where to look next, while the node is up:", messages{
-			{self() + " --addr " + node.grpc + " parts", "what became of each part"},
-			{"curl -fsS 'http://" + node.http + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go", "a whole interlock"},
-			{self() + " --addr " + node.grpc + " deliveries", "who is told of parts"},
+		a.next("Where to look next, while the node is up:", hints{
+			{cli.Self() + " --addr " + node.GRPC + " parts", "what became of each part"},
+			{"curl -fsS 'http://" + node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go", "a whole interlock"},
+			{cli.Self() + " --addr " + node.GRPC + " deliveries", "who is told of parts"},
 		})
 		wait(ctx, d.stay)
 	}
@@ -99,11 +101,11 @@ func askTwoViews(recipe string) error {
 
 // sendDemoParts sends the pictures of all parts and waits until they are recorded.
 func (a *app) sendDemoParts(ctx context.Context, source *synthetic.Source) (err error) {
-	s, err := a.open(ctx, cameraFlags{line: "demo", station: "aoi", camera: "cam-1", recipe: "demo-board", patience: demoPatience}, nil)
+	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, nil)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, closeStream(ctx, s, demoPatience)) }()
+	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)) }()
 	for _, p := range demoParts {
 		for i, defects := range p.boards {
 			shot, err := board(ctx, source, defects)
@@ -111,7 +113,7 @@ func (a *app) sendDemoParts(ctx context.Context, source *synthetic.Source) (err 
 				return err
 			}
 			f := shot.Frame
-			f.Serial, f.View, f.RunID, f.Lot, f.Budget = p.serial, []string{"top", "bottom"}[i], "1", "LOT-7", demoPatience
+			f.Serial, f.View, f.RunID, f.Lot, f.Budget = p.serial, []string{"top", "bottom"}[i], "1", "LOT-7", frameTimeout
 			t, err := s.Send(ctx, f)
 			f.Image.Data.Release()
 			if err != nil {
@@ -141,25 +143,25 @@ func board(ctx context.Context, source *synthetic.Source, defects bool) (camera.
 
 // askDemoParts asks whether each part may move on, and holds the answers against what must be so.
 func (a *app) askDemoParts(ctx context.Context) error {
-	conn, err := a.dial()
+	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	fmt.Fprintln(a.out, "\nMay it move on?")
+	fmt.Fprintln(a.Out, "\nMay it move on?")
 	var wrong []string
 	for _, p := range demoParts {
-		one, done := call(ctx)
+		one, done := cli.CallContext(ctx)
 		resp, err := assayv1.NewPartServiceClient(conn).MayPass(one, &assayv1.MayPassRequest{Serial: p.serial, Line: "demo", Station: "aoi"})
 		done()
 		if err != nil {
-			return a.explain("ask for part "+p.serial, err)
+			return a.Explain("ask for part "+p.serial, err)
 		}
 		answer := "yes"
 		if !resp.GetYes() {
 			answer = "NO, " + resp.GetRefusal()
 		}
-		fmt.Fprintf(a.out, "  %s (%s): %s: %s\n", p.serial, p.story, answer, resp.GetWhy())
+		fmt.Fprintf(a.Out, "  %s (%s): %s: %s\n", p.serial, p.story, answer, resp.GetWhy())
 		if resp.GetYes() != (p.refusal == "") || resp.GetRefusal() != string(p.refusal) {
 			wrong = append(wrong, p.serial)
 		}
@@ -170,14 +172,14 @@ func (a *app) askDemoParts(ctx context.Context) error {
 	return nil
 }
 
-// tellDemoParts lets the receiver come up late, and waits until it has heard how each part ended.
-func (a *app) tellDemoParts(ctx context.Context, addr string, secret []byte) error {
+// deliverParts lets the receiver come up late, and waits until it has heard how each part ended.
+func (a *app) deliverParts(ctx context.Context, addr string, secret []byte) error {
 	var lc net.ListenConfig
 	lis, err := lc.Listen(ctx, "tcp", addr)
 	if err != nil {
 		return fmt.Errorf("start the receiver: %w", err)
 	}
-	fmt.Fprintln(a.out, "\nThe receiver is up now. It hears of:")
+	fmt.Fprintln(a.Out, "\nThe receiver is up now. It hears of:")
 	var mu sync.Mutex
 	last, all := map[string]inspection.Verdict{}, make(chan struct{})
 	var once sync.Once
@@ -193,15 +195,15 @@ func (a *app) tellDemoParts(ctx context.Context, addr string, secret []byte) err
 	ended := make(chan error, 1)
 	var receiver sync.WaitGroup
 	receiver.Go(func() {
-		ended <- receive(receiving, lis, [][]byte{secret}, func(id string, p *assayv1.Part) error {
+		ended <- a.Receive(receiving, lis, [][]byte{secret}, func(id string, p *assayv1.Part) error {
 			mu.Lock()
 			defer mu.Unlock()
 			last[p.GetSerial()] = proto.ToVerdict(p.GetVerdict())
 			if told() {
 				once.Do(func() { close(all) })
 			}
-			fmt.Fprint(a.out, "  ")
-			return a.received(id, p)
+			fmt.Fprint(a.Out, "  ")
+			return a.PrintPart(id, p)
 		})
 	})
 	defer receiver.Wait()
@@ -210,10 +212,10 @@ func (a *app) tellDemoParts(ctx context.Context, addr string, secret []byte) err
 	case <-all:
 		mu.Lock()
 		defer mu.Unlock()
-		fmt.Fprintln(a.out, "\nAll is as it must be: one part moved on, three were stopped, and the MES heard of each part that was seen.")
+		fmt.Fprintln(a.Out, "\nAll is as it must be: one part moved on, three were stopped, and the MES heard of each part that was seen.")
 		return nil
-	case <-time.After(demoPatience):
-		return fmt.Errorf("after %v the receiver has not heard how each part ended", demoPatience)
+	case <-time.After(frameTimeout):
+		return fmt.Errorf("after %v the receiver has not heard how each part ended", frameTimeout)
 	case err := <-ended:
 		return errors.Join(errors.New("the receiver ended"), err)
 	case <-ctx.Done():

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"fmt"
@@ -32,7 +32,7 @@ type plotTick struct {
 }
 
 type plotData struct {
-	Report           sweepReport
+	Report           Report
 	Lines            []plotLine
 	X, Y             []plotTick
 	Left, Top        float64
@@ -42,9 +42,9 @@ type plotData struct {
 	Width, AllHeight float64
 }
 
-// plotPage writes a page with latency against load, which needs nothing but itself. Latencies are on a scale of powers of
-// ten: p50 and p99 lie far apart where the load comes near the capacity.
-func plotPage(w io.Writer, r sweepReport) error {
+// plotPage writes a page with latency against load, which needs nothing but itself. Latencies are on a scale of powers
+// of ten: p50 and p99 lie far apart where the load comes near the capacity.
+func plotPage(w io.Writer, r Report) error {
 	low, high, most := math.Inf(1), 0.0, 0.0
 	for _, p := range r.Points {
 		most = max(most, p.Load)
@@ -75,9 +75,9 @@ func plotPage(w io.Writer, r sweepReport) error {
 	}
 	for _, l := range []struct {
 		name, colour string
-		of           func(sweepPoint) float64
+		of           func(Point) float64
 	}{
-		{"p50", "#1f6feb", func(p sweepPoint) float64 { return p.P50 }}, {"p99", "#cf222e", func(p sweepPoint) float64 { return p.P99 }},
+		{"p50", "#1f6feb", func(p Point) float64 { return p.P50 }}, {"p99", "#cf222e", func(p Point) float64 { return p.P99 }},
 	} {
 		line := plotLine{Name: l.name, Colour: l.colour}
 		for i, p := range r.Points {

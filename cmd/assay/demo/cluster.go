@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"bytes"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -46,14 +48,14 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	nodes, err := startCluster(ctx, d.dir, database)
 	defer func() {
 		for _, n := range nodes {
-			n.stop()
+			n.Stop()
 		}
 	}()
 	if err != nil {
 		return err
 	}
-	a.own(nodes[0].grpc)
-	fmt.Fprintf(a.out, "%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; each node has one thread.\n\n", clusterNodes, boardsAtOnce, d.boards)
+	a.UseLocalNode(nodes[0].GRPC)
+	fmt.Fprintf(a.Out, "%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; each node has one thread.\n\n", clusterNodes, boardsAtOnce, d.boards)
 	var frames []inspection.FrameKey
 	yeses, err := a.besideOtherStations(ctx, nodes[1:], func(ctx context.Context) (err error) {
 		frames, err = a.demoTriggers(ctx, source, nodes)
@@ -69,18 +71,19 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	if err := a.printClusterSum(sum, nodes); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n", len(yeses), milliseconds(slices.Max(yeses)))
+	fmt.Fprintf(a.Out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n", len(yeses), cli.Milliseconds(slices.Max(yeses)))
 	if d.stay != 0 {
-		a.next("Where to look next, while the nodes are up:", messages{
-			{self() + " --addr " + nodes[1].grpc + " cluster", "the nodes, and what each has to do"},
-			{self() + " --addr " + nodes[1].grpc + " results", "the results of all nodes; 'results ID' names who recorded and who judged"},
+		a.next("Where to look next, while the nodes are up:", hints{
+			{cli.Self() + " --addr " + nodes[1].GRPC + " cluster", "the nodes, and what each has to do"},
+			{cli.Self() + " --addr " + nodes[1].GRPC + " results", "the results of all nodes; 'results ID' names who recorded and who judged"},
 		})
 		wait(ctx, d.stay)
 	}
 	return sum.verdict()
 }
 
-// shareFrames changes the demo's recipe so that any node may judge: one that refuses repeated pictures keeps its frames at the camera's node.
+// shareFrames changes the demo's recipe so that any node may judge: one that refuses repeated pictures keeps its frames
+// at the camera's node.
 func shareFrames(recipe string) error {
 	text, err := os.ReadFile(recipe)
 	if err != nil {
@@ -94,21 +97,21 @@ func shareFrames(recipe string) error {
 }
 
 // childNodes are the nodes of a cluster, by their names.
-type childNodes []*childNode
+type childNodes []*childnode.Node
 
-// startCluster starts nodes that name each other, and waits until each can judge and knows the others. Those that were started are returned with
-// an error too.
+// startCluster starts nodes that name each other, and waits until each can judge and knows the others. Those that were
+// started are returned with an error too.
 func startCluster(ctx context.Context, dir string, database *pgserver.Server) (nodes childNodes, err error) {
-	program, err := beside("assayd")
+	program, err := siblingProgram("assayd")
 	if err != nil {
 		return nil, err
 	}
-	gossip, err := freeAddrs(clusterNodes)
+	gossip, err := childnode.FreeAddrs(clusterNodes)
 	if err != nil {
 		return nil, err
 	}
 	for i, at := range gossip {
-		n, err := launchNode(program, filepath.Join(dir, clusterNode(i)), "node.name="+clusterNode(i), "recipes.dir="+filepath.Join(dir, "recipes"),
+		n, err := childnode.Launch(program, filepath.Join(dir, clusterNode(i)), "node.name="+clusterNode(i), "recipes.dir="+filepath.Join(dir, "recipes"),
 			"listen.cluster="+at, fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
 			"record.url="+database.URL("postgres"), "record.password_file="+database.PasswordFile(),
 			"cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
@@ -119,7 +122,7 @@ func startCluster(ctx context.Context, dir string, database *pgserver.Server) (n
 		nodes = append(nodes, n)
 	}
 	for i, n := range nodes {
-		if err := n.joined(ctx); err != nil {
+		if err := waitJoined(ctx, n); err != nil {
 			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
 		}
 	}
@@ -129,12 +132,12 @@ func startCluster(ctx context.Context, dir string, database *pgserver.Server) (n
 // clusterNode is the name of a node, counted from 0.
 func clusterNode(i int) string { return fmt.Sprintf("node-%d", i+1) }
 
-// joined waits until a node can judge and knows all others.
-func (n *childNode) joined(ctx context.Context) error {
-	if err := n.ready(ctx, sayWaiting); err != nil {
+// waitJoined waits until a node can judge and knows all others.
+func waitJoined(ctx context.Context, n *childnode.Node) error {
+	if err := n.WaitReady(ctx, reportWaiting); err != nil {
 		return err
 	}
-	conn, err := n.dial()
+	conn, err := n.Dial()
 	if err != nil {
 		return err
 	}
@@ -147,10 +150,10 @@ func (n *childNode) joined(ctx context.Context) error {
 
 // retry asks again until something is so.
 func retry(ctx context.Context, what string, is func(context.Context) (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, demoPatience)
+	ctx, cancel := context.WithTimeout(ctx, frameTimeout)
 	defer cancel()
 	for {
-		one, done := call(ctx)
+		one, done := cli.CallContext(ctx)
 		ok, err := is(one)
 		done()
 		if ok && err == nil {
@@ -164,23 +167,23 @@ func retry(ctx context.Context, what string, is func(context.Context) (bool, err
 	}
 }
 
-// demoTriggers sends the boards, kills the node that holds the stream after a third of them, and starts it again after two. It returns the frames that
-// the camera sent.
+// demoTriggers sends the boards, kills the node that holds the stream after a third of them, and starts it again after
+// two. It returns the frames that the camera sent.
 func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes childNodes) (frames []inspection.FrameKey, err error) {
 	var addrs []string
 	for _, n := range nodes {
-		addrs = append(addrs, n.grpc)
+		addrs = append(addrs, n.GRPC)
 	}
-	s, err := a.open(ctx, cameraFlags{nodes: addrs, line: "demo", station: "aoi", camera: "cam-1", recipe: "demo-board", patience: demoPatience}, nil)
+	s, err := a.OpenStream(ctx, cli.CameraFlags{Nodes: addrs, Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, closeStream(ctx, s, demoPatience)) }()
-	rows := a.newGrid(column{name: "BOARDS", width: 8}, column{name: "SLOWEST MS", width: 10}, column{name: "JUDGED BY", width: lastColumn})
-	if err := rows.header(); err != nil {
+	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)) }()
+	rows := a.NewGrid(cli.Column{Name: "BOARDS", Width: 8}, cli.Column{Name: "SLOWEST MS", Width: 10}, cli.Column{Name: "JUDGED BY", Width: cli.LastColumn})
+	if err := rows.Header(); err != nil {
 		return nil, err
 	}
-	away := outage{out: a.out, nodes: nodes, killAt: source.Len() / boardsAtOnce / 3}
+	away := outage{out: a.Out, nodes: nodes, killAt: source.Len() / boardsAtOnce / 3}
 	for trigger := 0; ; trigger++ {
 		next := time.After(triggerEvery)
 		shots, err := take(ctx, source, boardsAtOnce)
@@ -189,7 +192,7 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 		}
 		var tickets []*camera.Ticket
 		for _, shot := range shots {
-			shot.Frame.Budget = demoPatience
+			shot.Frame.Budget = frameTimeout
 			t, err := s.Send(ctx, shot.Frame)
 			shot.Frame.Image.Data.Release()
 			if err != nil {
@@ -208,12 +211,12 @@ func (a *app) demoTriggers(ctx context.Context, source *synthetic.Source, nodes 
 			}
 			frames, slowest = append(frames, o.Frame.Key), max(slowest, o.Latency)
 			who := "nobody"
-			if byModel(o) {
+			if cli.ByModel(o) {
 				who = o.Answer.Judgement.Node
 			}
 			by[who]++
 		}
-		if err := rows.row(fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)), milliseconds(slowest), counts(by)); err != nil {
+		if err := rows.Row(fmt.Sprintf("%d-%d", len(frames)-len(tickets)+1, len(frames)), cli.Milliseconds(slowest), cli.Counts(by)); err != nil {
 			return nil, err
 		}
 		select {
@@ -242,11 +245,11 @@ func take(ctx context.Context, source camera.Source, n int) (shots []camera.Shot
 // holder finds the node to which the camera streams.
 func (nodes childNodes) holder(ctx context.Context) (int, error) {
 	for i, n := range nodes {
-		conn, err := n.dial()
+		conn, err := n.Dial()
 		if err != nil {
 			return 0, err
 		}
-		one, done := call(ctx)
+		one, done := cli.CallContext(ctx)
 		status, err := assayv1.NewNodeServiceClient(conn).GetStatus(one, &assayv1.GetStatusRequest{})
 		done()
 		_ = conn.Close()
@@ -260,11 +263,11 @@ func (nodes childNodes) holder(ctx context.Context) (int, error) {
 	return 0, errors.New("no node has the camera's stream")
 }
 
-// settled waits until the node that was killed is back and each frame is listed once, and sums up. What is not so after a while is
-// told as it is.
+// settled waits until the node that was killed is back and each frame is listed once, and sums up. What is not so after
+// a while is told as it is.
 func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKey) (sum clusterSum, err error) {
 	for _, n := range nodes {
-		if err := n.joined(ctx); err != nil {
+		if err := waitJoined(ctx, n); err != nil {
 			return sum, err
 		}
 	}
@@ -282,7 +285,7 @@ func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (
 	sum := newClusterSum()
 	var shown [][]string
 	for i, n := range nodes {
-		all, err := n.results(ctx, frames[0].Session)
+		all, err := listResults(ctx, n, frames[0].Session)
 		if err != nil {
 			return sum, fmt.Errorf("ask %s for the results of all: %w", clusterNode(i), err)
 		}
@@ -299,9 +302,9 @@ func (nodes childNodes) sum(ctx context.Context, frames []inspection.FrameKey) (
 	return sum, nil
 }
 
-// results lists what a node shows of a camera's session.
-func (n *childNode) results(ctx context.Context, session string) (all []*assayv1.Result, err error) {
-	conn, err := n.dial()
+// listResults lists what a node shows of a camera's session.
+func listResults(ctx context.Context, n *childnode.Node, session string) (all []*assayv1.Result, err error) {
+	conn, err := n.Dial()
 	if err != nil {
 		return nil, err
 	}
@@ -366,10 +369,10 @@ func (s *clusterSum) verdict() error {
 		judged += n
 	}
 	if s.lost+s.twice+s.unjudgedPasses > 0 || judged < s.frames {
-		return &notWell{fmt.Sprintf("of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one", s.frames, s.lost, s.twice, judged, s.unjudgedPasses)}
+		return &cli.CheckError{Reason: fmt.Sprintf("of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one", s.frames, s.lost, s.twice, judged, s.unjudgedPasses)}
 	}
 	if !s.same {
-		return &notWell{"the nodes do not show the same results"}
+		return &cli.CheckError{Reason: "the nodes do not show the same results"}
 	}
 	return nil
 }
@@ -380,13 +383,13 @@ func (a *app) printClusterSum(sum clusterSum, nodes childNodes) error {
 		name := clusterNode(i)
 		cells = append(cells, []string{name, fmt.Sprint(sum.took[name]), fmt.Sprint(sum.judged[name])})
 	}
-	fmt.Fprintf(a.out, "\nOf %d frames:\n", sum.frames)
-	if err := a.printGrid([]column{{name: "NODE"}, {name: "TOOK AND RECORDED"}, {name: "JUDGED"}}, cells); err != nil {
+	fmt.Fprintf(a.Out, "\nOf %d frames:\n", sum.frames)
+	if err := a.PrintGrid([]cli.Column{{Name: "NODE"}, {Name: "TOOK AND RECORDED"}, {Name: "JUDGED"}}, cells); err != nil {
 		return err
 	}
 	if sum.same {
-		fmt.Fprintf(a.out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
+		fmt.Fprintf(a.Out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
 	}
-	_, err := fmt.Fprintf(a.out, "\nlost %d  twice %d  PASS without a model %d\n", sum.lost, sum.twice, sum.unjudgedPasses)
+	_, err := fmt.Fprintf(a.Out, "\nlost %d  twice %d  PASS without a model %d\n", sum.lost, sum.twice, sum.unjudgedPasses)
 	return err
 }

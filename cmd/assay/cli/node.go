@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	wire "github.com/assay-vision/assay/proto"
+)
+
+// DefaultAddr is the gRPC address of a node with default settings.
+const DefaultAddr = "127.0.0.1:7070"
+
+// target is the node that a command calls, and as whom.
+type target struct {
+	Addr    string   // host:port, or unix:PATH
+	others  []string // more addresses of the same node
+	Options []grpc.DialOption
+}
+
+// ChooseNode decides which node is called: the one of --addr, of a credential, the one whose control.sock this user may
+// open, or one on this machine.
+func (a *App) ChooseNode(cmd *cobra.Command, credential string) error {
+	named := cmd.Flags().Changed("addr")
+	if credential = cmp.Or(credential, os.Getenv("ASSAY_CREDENTIAL")); credential != "" {
+		c, err := wire.ReadCredential(credential)
+		if err != nil {
+			return err
+		}
+		if a.Options, err = c.DialOptions(); err != nil {
+			return err
+		}
+		if !named {
+			a.Addr, a.others = c.Addresses[0], c.Addresses[1:]
+		}
+		return nil
+	}
+	if !named {
+		if socket, ok := controlSocket(); ok {
+			a.Addr = "unix:" + socket
+		}
+	}
+	return nil
+}
+
+// controlSocket finds the socket of a node that runs here and lets this user be its admin.
+func controlSocket() (path string, ok bool) {
+	path = filepath.Join(cmp.Or(os.Getenv("ASSAYD_NODE__DATA_DIR"), "assay-data"), "control.sock")
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "unix", path)
+	if err != nil {
+		return "", false // a node that is gone leaves it behind, and that of another user cannot be opened
+	}
+	_ = conn.Close()
+	return path, true
+}
+
+// at is the same caller before another address.
+func (a *App) at(addr string) *App {
+	other := *a
+	other.target = target{Addr: addr, Options: a.Options}
+	return &other
+}
+
+// UseLocalNode makes a node that this command started the one that it calls. It wants no credential.
+func (a *App) UseLocalNode(addr string) { a.target = target{Addr: addr} }
+
+// Dial connects to the node for the calls of MES and command line.
+func (a *App) Dial() (*grpc.ClientConn, error) {
+	return wire.Connect(a.Addr, append([]grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20))}, a.Options...)...)
+}
+
+// all are the addresses of the node, the best first.
+func (t target) all() []string { return append([]string{t.Addr}, t.others...) }

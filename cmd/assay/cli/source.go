@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/camera/formats"
+	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/camera/video"
+	"github.com/assay-vision/assay/cmd/usage"
+)
+
+// SourceFlags say where the pictures come from.
+type SourceFlags struct {
+	Watch, video string
+	Boards       int
+	Rate         float64
+	Loop         int
+	CSV          string
+	recursive    bool
+	noSerial     bool
+	levels       string
+	Labels       camera.Labels
+
+	Folder *camera.Folder // that was opened last; nil where the pictures come from elsewhere
+}
+
+// RegisterSourceFlags adds all source flags to cmd.
+func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
+	f := cmd.Flags()
+	f.StringVar(&src.Watch, "watch", "", "folder that another program writes pictures into; runs until interrupted")
+	f.StringVar(&src.video, "video", "", "film whose frames are sent")
+	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send")
+	f.Float64Var(&src.Rate, "rate", 0, "frames a second (0: as fast as the node answers)")
+	f.IntVar(&src.Loop, "loop", 1, "times to send the pictures (0: for ever)")
+	f.StringVar(&src.CSV, "csv", "", "table of the frames (default: frames.csv in the folder, if there is one; none with --watch)")
+	f.StringVar(&src.levels, "levels", "", "sample values of black and white for pictures of more than 8 bits, such as 0:4095 for a camera of 12 bits")
+	f.BoolVar(&src.recursive, "recursive", false, "take pictures of sub-folders too")
+	f.BoolVar(&src.noSerial, "no-serial", false, "do not take a file's name for the part's serial")
+	for _, l := range []struct {
+		field      *string
+		name, help string
+	}{
+		{&src.Labels.View, "view", "view"}, {&src.Labels.Reference, "reference", "reference key"}, {&src.Labels.RunID, "run", "run id"}, {&src.Labels.Lot, "lot", "lot"},
+		{&src.Labels.WorkOrder, "work-order", "work order"}, {&src.Labels.Product, "product", "product"},
+	} {
+		f.StringVar(l.field, l.name, "", l.help+" of frames that state none")
+	}
+}
+
+// Open returns the source that the flags and arguments name; exactly one.
+func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, error) {
+	named := 0
+	for _, is := range []bool{len(args) > 0, f.Watch != "", f.video != "", f.Boards > 0} {
+		if is {
+			named++
+		}
+	}
+	if named != 1 {
+		return nil, fmt.Errorf("%w: name one source: a folder of pictures, picture files, --watch DIR, --video FILE or --boards N", usage.Err)
+	}
+	var levels formats.Levels
+	if f.levels != "" {
+		var err error
+		if levels, err = formats.ParseLevels(f.levels); err != nil {
+			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
+		}
+	}
+	once := func() (camera.Source, error) {
+		switch {
+		case f.Watch != "":
+			return camera.NewWatch(camera.WatchConfig{Dir: f.Watch, CSV: f.CSV, Recursive: f.recursive, NoSerial: f.noSerial, Levels: levels}, log)
+		case f.video != "":
+			return video.Open(video.Config{Path: f.video, NoSerial: f.noSerial})
+		case f.Boards > 0:
+			return synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, f.Boards))
+		}
+		cfg := camera.FolderConfig{CSV: f.CSV, Recursive: f.recursive, NoSerial: f.noSerial, Levels: levels}
+		if info, err := os.Stat(args[0]); len(args) == 1 && (err != nil || info.IsDir()) {
+			cfg.Dir = args[0]
+		} else {
+			cfg.Files = args
+		}
+		var err error
+		f.Folder, err = camera.NewFolder(cfg)
+		return f.Folder, err
+	}
+	src, err := once()
+	if f.Loop != 1 {
+		if err == nil {
+			err = src.Close() // opened to see its faults; each round opens it anew
+		}
+		if err == nil {
+			src, err = camera.NewLoop(f.Loop, once)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if f.Rate != 0 {
+		if src, err = camera.NewPaced(src, f.Rate); err != nil {
+			return nil, fmt.Errorf("%w: --rate: %w", usage.Err, err)
+		}
+	}
+	return camera.NewLabelled(src, f.Labels)
+}
+
+// Unnamed says whether a picture may come without a recipe of its own.
+func (f *SourceFlags) Unnamed() bool { return f.Folder == nil || f.Folder.Unnamed() }
+
+// Stamped marks the shots of a source before they are sent.
+type Stamped struct {
+	camera.Source
+	Budget    time.Duration // 0: as the source says
+	Simulated bool
+}
+
+// Next implements camera.Source.
+func (s Stamped) Next(ctx context.Context) (camera.Shot, error) {
+	shot, err := s.Source.Next(ctx)
+	if s.Budget > 0 {
+		shot.Frame.Budget = s.Budget
+	}
+	shot.Frame.Simulated = s.Simulated
+	return shot, err
+}
+
+// Settle passes the outcome on to the wrapped source.
+func (s Stamped) Settle(shot camera.Shot, recorded bool) error {
+	if settler, ok := s.Source.(camera.Settler); ok {
+		return settler.Settle(shot, recorded)
+	}
+	return nil
+}
+
+// Len returns the length of the wrapped source.
+func (s Stamped) Len() int {
+	if sized, ok := s.Source.(camera.Sized); ok {
+		return sized.Len()
+	}
+	return -1
+}
+
+// NoBudget is the budget of frames that only find the capacity: the longest that a recipe may state. Without one of
+// their own the node would take the recipe's and refuse what waits longer than that.
+const NoBudget = time.Hour

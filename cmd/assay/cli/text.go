@@ -1,0 +1,240 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// LastColumn is the least room of a table's last column, in characters.
+const LastColumn = 16
+
+// TerminalWidth returns the columns of the terminal that f is, else those that COLUMNS names, else 0: no limit.
+func TerminalWidth(f *os.File) int {
+	if w, _, err := term.GetSize(int(f.Fd())); err == nil && w > 0 {
+		return w
+	}
+	if w, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && w > 0 {
+		return w
+	}
+	return 0
+}
+
+// Plain quotes what holds anything but characters that can be seen and spaces of any script: names come from files and
+// cameras, and a terminal obeys control characters.
+func Plain(s string) string {
+	for _, r := range s {
+		if r == utf8.RuneError || !strconv.IsGraphic(r) {
+			return strconv.QuoteToGraphic(s)
+		}
+	}
+	return s
+}
+
+// OneLine makes a sentence that may span lines fit for a table's cell.
+func OneLine(s string) string { return Plain(strings.Join(strings.Fields(s), " ")) }
+
+// Fit shortens s to n characters; 0: no limit.
+func Fit(s string, n int) string {
+	if n <= 0 || utf8.RuneCountInString(s) <= n {
+		return s
+	}
+	return string([]rune(s)[:n-1]) + "…"
+}
+
+// Column is one column of a grid.
+type Column struct {
+	Name  string
+	Width int // in characters; where the rows are known beforehand, the most that it may take on a terminal (0: no limit)
+	Drop  int // on a terminal that is too narrow the column with the highest number goes first; 0 stays
+}
+
+// Grid prints aligned rows that fit the terminal. The last column takes the room that is left.
+type Grid struct {
+	out    io.Writer
+	cols   []Column
+	gone   []bool
+	narrow bool // cells are shortened to their column
+}
+
+// NewGrid lays out columns of fixed widths, for rows that are printed as they come.
+func (a *App) NewGrid(cols ...Column) *Grid {
+	g := &Grid{out: a.Out, cols: cols, gone: make([]bool, len(cols)), narrow: a.Width > 0}
+	last := len(cols) - 1
+	if !g.narrow {
+		return g
+	}
+	for {
+		room, victim := a.Width, -1
+		for i, c := range cols[:last] {
+			if g.gone[i] {
+				continue
+			}
+			room -= c.Width + 2
+			if c.Drop > 0 && (victim < 0 || c.Drop > cols[victim].Drop) {
+				victim = i
+			}
+		}
+		if room >= min(LastColumn, max(cols[last].Width, 1)) || victim < 0 {
+			cols[last].Width = max(room, 1)
+			return g
+		}
+		g.gone[victim] = true
+	}
+}
+
+// PrintGrid lays columns out for rows that are all known, and prints them under their header.
+func (a *App) PrintGrid(cols []Column, rows [][]string) error {
+	for i := range cols {
+		most := cols[i].Width
+		cols[i].Width = utf8.RuneCountInString(cols[i].Name)
+		for _, r := range rows {
+			r[i] = Plain(r[i])
+			cols[i].Width = max(cols[i].Width, utf8.RuneCountInString(r[i]))
+		}
+		if most > 0 && a.Width > 0 {
+			cols[i].Width = min(cols[i].Width, most)
+		}
+	}
+	g := a.NewGrid(cols...)
+	err := g.Header()
+	for _, r := range rows {
+		if err == nil {
+			err = g.Row(r...)
+		}
+	}
+	return err
+}
+
+// Header prints the column names.
+func (g *Grid) Header() error {
+	names := make([]string, len(g.cols))
+	for i, c := range g.cols {
+		names[i] = c.Name
+	}
+	return g.Row(names...)
+}
+
+// Row prints one cell for each column.
+func (g *Grid) Row(cells ...string) error {
+	var b strings.Builder
+	for i, c := range g.cols {
+		if g.gone[i] {
+			continue
+		}
+		cell := Plain(cells[i])
+		if g.narrow {
+			cell = Fit(cell, c.Width)
+		}
+		b.WriteString(cell)
+		if i < len(g.cols)-1 {
+			b.WriteString(strings.Repeat(" ", max(c.Width-utf8.RuneCountInString(cell), 0)+2))
+		}
+	}
+	_, err := fmt.Fprintln(g.out, strings.TrimRight(b.String(), " "))
+	return err
+}
+
+// WhyColumn heads what VerdictSummary gives.
+const WhyColumn = "DEFECTS OR REASON"
+
+// VerdictSummary says in short why a frame has its verdict: the called defects where the model decided by them, else
+// the reason and its sentence.
+func VerdictSummary(byModel bool, called []string, reason, detail string) string {
+	names := CountNames(called)
+	if byModel && (reason == string(inspection.ReasonNone) || reason == string(inspection.ReasonDefect)) {
+		if note := inspection.LightingNote(detail); note != "" {
+			return names + " (" + OneLine(note) + ")"
+		}
+		return names
+	}
+	parts := []string{Dash(reason)}
+	if detail = strings.TrimPrefix(detail, inspection.ErrImage.Error()+": "); detail != "" { // the reason says so
+		parts = append(parts, OneLine(detail))
+	}
+	if len(called) > 0 {
+		parts = append(parts, names)
+	}
+	return strings.Join(parts, ": ")
+}
+
+// count is how often a text came up.
+type count struct {
+	text string
+	n    int
+}
+
+// commonest returns at most n texts, the most frequent first.
+func commonest(m map[string]int, n int) []count {
+	var all []count
+	for text, times := range m {
+		all = append(all, count{text, times})
+	}
+	slices.SortFunc(all, func(a, b count) int {
+		if a.n != b.n {
+			return b.n - a.n
+		}
+		return strings.Compare(a.text, b.text)
+	})
+	return all[:min(n, len(all))]
+}
+
+// Dash returns "-" for an empty cell.
+func Dash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}
+
+// CountNames writes names with how often each is there, in the order of their first: "2 open, 1 short".
+func CountNames(names []string) string {
+	var order []string
+	count := map[string]int{}
+	for _, n := range names {
+		if count[n]++; count[n] == 1 {
+			order = append(order, n)
+		}
+	}
+	if len(order) == 0 {
+		return "-"
+	}
+	for i, n := range order {
+		order[i] = fmt.Sprintf("%d %s", count[n], n)
+	}
+	return strings.Join(order, ", ")
+}
+
+// Milliseconds formats d with one decimal and no unit.
+func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/1e6) }
+
+// Percent formats a share of 1 with two decimals and no sign; NaN is "-".
+func Percent(x float64) string {
+	if math.IsNaN(x) {
+		return "-"
+	}
+	return fmt.Sprintf("%.2f", 100*x)
+}
+
+// Counts lists a map by key: "a 1, b 2".
+func Counts[V any](m map[string]V) string {
+	if len(m) == 0 {
+		return "none"
+	}
+	var parts []string
+	for _, k := range slices.Sorted(maps.Keys(m)) {
+		parts = append(parts, fmt.Sprintf("%s %v", k, m[k]))
+	}
+	return strings.Join(parts, ", ")
+}
