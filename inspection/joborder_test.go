@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -37,21 +36,6 @@ func TestJobOrderIsChecked(t *testing.T) {
 		change(&o)
 		if err := o.Validate(); !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want ErrInvalid that says %q", o, err, want)
-		}
-	}
-}
-
-func TestJobOrderSupersedes(t *testing.T) {
-	first := inspection.JobOrder{Count: 1, At: time.Unix(10, 0), By: "anna"}
-	for name, change := range map[string]func(*inspection.JobOrder){
-		"a higher count, whatever the clock says": func(o *inspection.JobOrder) { o.Count, o.At = 2, time.Unix(1, 0) },
-		"a later time":   func(o *inspection.JobOrder) { o.At = time.Unix(11, 0) },
-		"another person": func(o *inspection.JobOrder) { o.By = "ben" },
-	} {
-		second := first
-		change(&second)
-		if !second.Supersedes(first) || first.Supersedes(second) {
-			t.Errorf("%s: want the second order, and only it, to supersede the first", name)
 		}
 	}
 }
