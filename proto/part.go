@@ -20,23 +20,6 @@ func FromPart(p inspection.Part) *assayv1.Part {
 	}
 }
 
-// ToPart returns a part that another node wrote. Of each view it knows the most careful verdict alone, and counts all frames under it.
-func ToPart(m *assayv1.Part) inspection.Part {
-	return inspection.Part{
-		ID: inspection.ResultID(m.GetId()), Line: m.GetLine(), Station: m.GetStation(), Serial: m.GetSerial(), RunID: m.GetRunId(), Run: int(m.GetRun()),
-		Lot: m.GetLot(), WorkOrder: m.GetWorkOrder(), Product: m.GetProduct(), Recipe: m.GetRecipe(), RecipeRevision: int(m.GetRecipeRevision()),
-		OtherRecipe: m.GetOtherRecipe(), Verdict: ToVerdict(m.GetVerdict()), Complete: m.GetComplete(), Closed: m.GetClosed(), Replaced: m.GetReplaced(),
-		Asked: m.GetMissing(), Views: each(m.GetViews(), toView), First: ToTime(m.GetFirst()), Last: ToTime(m.GetLast()), Until: ToTime(m.GetUntil()),
-		Revision: m.GetRevision(), Number: m.GetNumber(), SerialInDoubt: m.GetSerialInDoubt(),
-	}
-}
-
-func toView(m *assayv1.PartView) inspection.ViewTally {
-	v := inspection.ViewTally{View: m.GetView(), Results: each(m.GetResultIds(), func(id string) inspection.ResultID { return inspection.ResultID(id) })}
-	v.Frames[ToVerdict(m.GetVerdict())] = max(1, int(m.GetFrames()))
-	return v
-}
-
 func fromView(v inspection.ViewTally) *assayv1.PartView {
 	frames := 0
 	for _, n := range v.Frames {
