@@ -68,6 +68,11 @@ func (s *Stream) answered(k *kept, a inspection.Answer) {
 		if k.outcome.Verdict.MoreCareful(a.Verdict) && s.notes.open[k.frame.Key.Seq] == nil && !k.outcome.FellBack {
 			s.announce(k.Ticket)
 		}
+		if k.refusals > 0 { // recording works again, and a frame that comes late would spoil its part's next run
+			for _, other := range s.frames {
+				other.resend = time.Time{}
+			}
+		}
 		k.outcome.Recorded = true
 		s.remove(k)
 		s.settle(k.Ticket)

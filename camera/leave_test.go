@@ -64,3 +64,21 @@ func TestACameraStaysWhileOnlyTheDatabaseIsAway(t *testing.T) {
 		t.Errorf("got %+v and %d streams to the other node, want it recorded at home", o, other.greetings())
 	}
 }
+
+func TestRefusedFramesStopWaitingWhenOneOfThemIsRecorded(t *testing.T) {
+	home := newNode(t, func(n *fakeNode) {
+		n.frame = func(c *call, h *assayv1.FrameHeader) error {
+			return c.answer(h.GetSeq(), inspection.Review, len(n.deliveries()) > 2)
+		}
+	})
+	s := connected(t, testStream(t, func(c *StreamConfig) { c.ResendMin, c.ResendMax = time.Hour, time.Hour }, home.addr))
+	old := send(t, s, picture("a"))
+	verdict(t, old)
+	s.mu.Lock()
+	s.cfg.ResendMin = time.Millisecond
+	s.mu.Unlock()
+	send(t, s, picture("b"))
+	if o := settled(t, old); !o.Recorded {
+		t.Errorf("got %+v, want it recorded", o)
+	}
+}
