@@ -58,7 +58,9 @@ func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	}
 	p := &plant{Config: cfg, scenario: scenarios[i], log: log, ledger: newLedger(), mes: mes{parts: map[string]*assayv1.Part{}}}
 	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
-	p.ctx, p.end = context.WithCancelCause(ctx)
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	p.ctx, p.end = ctx, end
 	audited := make(chan Row, 1)
 	go func() { //nolint:contextcheck // the plant carries it
 		p.start()
@@ -67,13 +69,13 @@ func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 		p.end(errFinished)
 	}()
 	control := p.scenario.omit != ""
-	for pause(p.ctx, 100*time.Millisecond) {
+	for pause(ctx, 100*time.Millisecond) {
 		if control && p.ledger.counts().FalseYes > 0 {
 			p.end(errFinished)
 		}
 	}
 	row := p.ledger.counts()
-	if err := context.Cause(p.ctx); !errors.Is(err, errFinished) {
+	if err := context.Cause(ctx); !errors.Is(err, errFinished) {
 		row.Error = err.Error()
 	} else if !control {
 		row = <-audited
