@@ -293,6 +293,17 @@ func TestAYesIsTrueInAnyOrder(t *testing.T) {
 	})
 }
 
+// drawSteps always has three measurements that overtake each other, and repeats after them. By chance alone that is
+// too rare to show that a guard is missing.
+func drawSteps(rt *rapid.T, views int) []string {
+	step := rapid.SampledFrom([]string{"deliver", "measure", "pause", "repeat", "decide", "clock", "restart"})
+	steps := []string{"measure", "measure", "measure"}
+	for range 3 {
+		steps = slices.Concat(steps, slices.Repeat([]string{"deliver"}, views), rapid.SliceOfN(step, 0, 4).Draw(rt, "steps"))
+	}
+	return append(steps, "pause", "repeat", "repeat")
+}
+
 func playAnyOrder(rt *rapid.T, s *station) {
 	skews := rapid.SampledFrom([]time.Duration{0, time.Hour, -time.Hour, to1970})
 	pauses := rapid.SampledFrom([]time.Duration{3 * time.Second, 31 * time.Second, 7 * time.Minute})
@@ -321,8 +332,8 @@ func playAnyOrder(rt *rapid.T, s *station) {
 		}
 		return !slices.ContainsFunc(s.views, func(view string) bool { return newest[view].verdict != good })
 	}
-	for range rapid.IntRange(4, 24).Draw(rt, "steps") {
-		switch step := rapid.SampledFrom([]string{"deliver", "measure", "deliver", "pause", "repeat", "decide", "clock", "restart"}).Draw(rt, "step"); {
+	for _, step := range drawSteps(rt, len(s.views)) {
+		switch {
 		case step == "measure" || len(waiting) == 0 && step == "deliver":
 			pause(pauses.Draw(rt, "before"))
 			run := rapid.SampledFrom([]string{"", "1", "2"}).Draw(rt, "run")
