@@ -36,11 +36,8 @@ func (t *tx) insertHolds(holds ...hold) error {
 
 // readHold returns the last hold of a serial. since is 0 where there is none.
 func readHold(ctx context.Context, q querier, serial string) (since inspection.Instant, reason string, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT since, reason FROM holds WHERE serial = ?1 ORDER BY since DESC LIMIT 1", serial)
-	if err != nil {
-		return 0, "", err
-	}
-	err = each(rows, func() error { return rows.Scan(&since, &reason) })
+	_, err = readAll(ctx, q, func(rows *sql.Rows) (struct{}, error) { return struct{}{}, rows.Scan(&since, &reason) },
+		"SELECT since, reason FROM holds WHERE serial = ?1 ORDER BY since DESC LIMIT 1", serial)
 	return since, reason, err
 }
 

@@ -101,9 +101,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	} else if !current || !keepsUp {
 		return nil
 	}
-	l.conns = slices.DeleteFunc(slices.Clone(conns), func(c inspection.CameraConn) bool {
-		return c.Closed || len(c.Views) == 0 && time.Since(c.Since) < settleTime // cameras probe nodes, and hang up
-	})
+	l.conns = inUse(conns)
 	l.register = renewed == 0 || !p.registers(j.file.id, l.conns)
 	leased, cancel := j.whileLeased(ctx)
 	defer cancel()
@@ -121,6 +119,13 @@ func (j *Journal) renew(ctx context.Context) error {
 	j.notify()
 	j.mu.Unlock()
 	return j.meetOthers(ctx, p, conns)
+}
+
+// inUse returns the connections to register. Cameras also probe nodes, and hang up without a frame.
+func inUse(conns []inspection.CameraConn) []inspection.CameraConn {
+	return slices.DeleteFunc(slices.Clone(conns), func(c inspection.CameraConn) bool {
+		return c.Closed || len(c.Views) == 0 && time.Since(c.Since) < settleTime
+	})
 }
 
 // writeLease does not take the write lock: a node that hangs with that lock must not end the leases of the others.
