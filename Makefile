@@ -85,7 +85,7 @@ bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoM
 	@scripts/bench-peers.sh
 
 .PHONY: chaos
-chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 9 minutes
+chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 8 minutes
 	@scripts/setup.sh chaos
 	@scripts/chaos.sh
 
