@@ -48,7 +48,7 @@ type writer struct {
 
 	began    time.Time          // of the last commit; loop only
 	entries  []inspection.Entry // memory for those of one commit; loop only
-	failing  bool               // the last commit failed; loop only
+	failing  bool               // a failure was logged, and no success since; loop only
 	failed   int                // entries not recorded since the last log line; loop only
 	reported time.Time
 }
@@ -213,12 +213,11 @@ func (w *writer) finish(wr *write) {
 	switch {
 	case wr.err != nil:
 		w.failed += len(wr.entries)
-		if !w.failing || time.Since(w.reported) >= time.Second {
-			w.log.Error("not recorded: cameras get the fallback and will send these frames again; see to the data disk",
+		if time.Since(w.reported) >= time.Second { // also where only some cameras fail, between others that do not
+			w.log.Error("not recorded: cameras get the fallback and will send these frames again; see 'assay status'",
 				"entries", w.failed, "error", wr.err)
-			w.failed, w.reported = 0, time.Now()
+			w.failing, w.failed, w.reported = true, 0, time.Now()
 		}
-		w.failing = true
 	case w.failing:
 		w.log.Info("recording again", "entries_failed_since_last_report", w.failed)
 		w.failing, w.failed = false, 0

@@ -99,7 +99,7 @@ func partRow(p *assayv1.Part) []string {
 	}
 }
 
-// viewsOf says what is there of a part and what is not: "top PASS, bottom missing; measured again since".
+// viewsOf says what is there of a part and what is not: "top PASS, bottom missing; another run decides".
 func viewsOf(p *assayv1.Part) string {
 	var views []string
 	for _, v := range p.GetViews() {
@@ -114,7 +114,7 @@ func viewsOf(p *assayv1.Part) string {
 	}
 	text := strings.Join(views, ", ")
 	if p.GetReplaced() {
-		text += "; measured again since"
+		text += "; another run decides"
 	}
 	return text
 }
