@@ -109,8 +109,8 @@ func expired(k Key) error {
 	return fmt.Errorf("%w: the key of %s expired at %s: an admin makes a new one with 'assay keys create'", inspection.ErrUnauthenticated, k.Name, k.Expires.UTC().Format(time.RFC3339))
 }
 
-// Identify returns whose key it is, and a context that ends, with the reason as its cause, when the key does. Blanks around the key do not
-// count. ErrUnauthenticated where it is none, expired or was revoked.
+// Identify returns whose key it is, and a context that ends, with the reason as its cause, when the key does. Blanks
+// around the key do not count. ErrUnauthenticated where it is none, expired or was revoked.
 func (b *Book) Identify(key string) (Principal, context.Context, error) {
 	b.mu.Lock()
 	e := b.digest[digest(key)]
@@ -126,8 +126,8 @@ func (b *Book) Identify(key string) (Principal, context.Context, error) {
 	return e.Principal, e.valid, nil
 }
 
-// Create makes a key for p, and returns it: nobody can ask for it again. expires may be zero: it then holds until it is revoked.
-// ErrExists where p has a key already.
+// Create makes a key for p, and returns it: nobody can ask for it again. expires may be zero: it then holds until it is
+// revoked. ErrExists where p has a key already.
 func (b *Book) Create(ctx context.Context, by string, p Principal, expires time.Time) (string, error) {
 	if err := p.Validate(); err != nil {
 		return "", err
@@ -150,7 +150,8 @@ func (b *Book) Create(ctx context.Context, by string, p Principal, expires time.
 	return key, nil
 }
 
-// Revoke ends a key, and every call that goes by it. ErrNotFound where there is none of that name; one that was revoked stays so.
+// Revoke ends a key, and every call that goes by it. ErrNotFound where there is none of that name; one that was revoked
+// stays so.
 func (b *Book) Revoke(ctx context.Context, by, name string) error {
 	b.deciding.Lock()
 	defer b.deciding.Unlock()

@@ -8,8 +8,8 @@ import (
 // invitationLife is how long a new node has to join by an invitation.
 const invitationLife = time.Hour
 
-// Invite returns a key by which one new node may join the cluster, once, within an hour. It is kept in memory alone: a node that starts
-// again has invited nobody.
+// Invite returns a key by which one new node may join the cluster, once, within an hour. It is kept in memory alone: a
+// node that starts again has invited nobody.
 func (b *Book) Invite() (key string, expires time.Time) {
 	key, expires = newKey(), time.Now().Add(invitationLife)
 	e := newEntry(Key{Principal: Principal{Name: "invitation " + rand.Text()[:8], Role: Invited}, Expires: expires, SHA256: digest(key)})

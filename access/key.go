@@ -46,8 +46,8 @@ func digest(key string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// KeyIn returns the key in an HTTP header authorization: "Bearer KEY", or "Basic" with the key as the password, for programs and browsers
-// that know no more.
+// KeyIn returns the key in an HTTP header authorization: "Bearer KEY", or "Basic" with the key as the password, for
+// programs and browsers that know no more.
 func KeyIn(authorization string) (key string, ok bool) {
 	scheme, value, _ := strings.Cut(strings.TrimSpace(authorization), " ")
 	value = strings.TrimSpace(value)

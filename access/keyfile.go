@@ -18,8 +18,8 @@ const minFileKey = 22
 // fileName is the name of who has the key in a file.
 const fileName = "access.admin_key_file"
 
-// FollowKeyFile lets in who has the key that a file holds, as an admin, for as long as it stands there. It looks once a second, until
-// ctx ends.
+// FollowKeyFile lets in who has the key that a file holds, as an admin, for as long as it stands there. It looks once a
+// second, until ctx ends.
 func (b *Book) FollowKeyFile(ctx context.Context, path string) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

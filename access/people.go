@@ -36,10 +36,12 @@ const (
 	accountKind = "account"
 	// idleLimit is how long a session lasts after its last call. The page calls every few seconds while it is open.
 	idleLimit = 30 * time.Minute
-	// minPassword and maxPassword are in characters and bytes. NIST SP 800-63B asks for 8 at least, and for no rules beside it.
+	// minPassword and maxPassword are in characters and bytes. NIST SP 800-63B asks for 8 at least, and for no rules
+	// beside it.
 	minPassword = 8
 	maxPassword = 1000
-	// slowest is how long a name has to wait after many wrong passwords. It is never locked out: an operator must get to the station.
+	// slowest is how long a name has to wait after many wrong passwords. It is never locked out: an operator must get
+	// to the station.
 	slowest = 5 * time.Second
 	// slowestAddress is the same for an address. It keeps a flood of names from filling a core with hashes, and is
 	// short because the users of a proxy share it.
@@ -112,8 +114,8 @@ func (p *people) drop(token string, why error) {
 	}
 }
 
-// hashPassword computes argon2id with 64 MiB and three passes, as RFC 9106 recommends where memory is short, but by one thread instead
-// of four: they would take cores from a line.
+// hashPassword computes argon2id with 64 MiB and three passes, as RFC 9106 recommends where memory is short, but by one
+// thread instead of four: they would take cores from a line.
 func (p *people) hashPassword(ctx context.Context, password string, salt []byte) ([]byte, error) {
 	select {
 	case p.hashing <- struct{}{}:
@@ -249,8 +251,8 @@ func (p *people) begin(a Account) (string, Principal, error) {
 	return token, a.Principal, nil
 }
 
-// Session returns who logged in with a token, and a context that ends with the session, for the reason that its cause says.
-// ErrUnauthenticated where there is none.
+// Session returns who logged in with a token, and a context that ends with the session, for the reason that its cause
+// says. ErrUnauthenticated where there is none.
 func (b *Book) Session(token string) (Principal, context.Context, error) {
 	p := b.people
 	p.mu.Lock()

@@ -30,8 +30,8 @@ const (
 	Invited Role = "invited" // a new node that may join, see Book.Invite
 )
 
-// Right is what a call needs. Its zero value is the one that only an admin has, so that a call whose right was forgotten is refused
-// to everybody else.
+// Right is what a call needs. Its zero value is the one that only an admin has, so that a call whose right was
+// forgotten is refused to everybody else.
 type Right uint8
 
 // The rights.

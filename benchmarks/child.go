@@ -129,7 +129,8 @@ func (n *child) follow(r io.Reader, up chan struct{}) {
 
 type entry struct{ Msg, GRPC, HTTP string }
 
-// entryOf returns what the node logs in a line. Go's collector writes its lines in pieces, and an entry may begin behind one.
+// entryOf returns what the node logs in a line. Go's collector writes its lines in pieces, and an entry may begin
+// behind one.
 func entryOf(line string) (e entry) {
 	if at := strings.IndexByte(line, '{'); at >= 0 {
 		_ = json.Unmarshal([]byte(line[at:]), &e) // it is no entry then
@@ -223,15 +224,16 @@ func metricOf(text, name string) (sum float64, err error) {
 	return sum, nil
 }
 
-// gcCPU is what the collector has used by now, and how often it ran. The node must have been started with GODEBUG=gctrace=1.
+// gcCPU is what the collector has used by now, and how often it ran. The node must have been started with
+// GODEBUG=gctrace=1.
 func (n *child) gcCPU() (time.Duration, int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.gc, n.gcs
 }
 
-// gcTime reads a line of Go's gctrace, whose CPU times stand as "0.1+0.2/0.3/0.4+0.5 ms cpu": pause, assists, background,
-// idle, pause. Time that nobody else wanted (idle) does not count.
+// gcTime reads a line of Go's gctrace, whose CPU times stand as "0.1+0.2/0.3/0.4+0.5 ms cpu": pause, assists,
+// background, idle, pause. Time that nobody else wanted (idle) does not count.
 func gcTime(line string) (time.Duration, bool) {
 	if !strings.HasPrefix(line, "gc ") {
 		return 0, false

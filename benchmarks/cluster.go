@@ -23,7 +23,8 @@ import (
 	"github.com/assay-vision/assay/store/pgserver"
 )
 
-// Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who gets which frame.
+// Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who
+// gets which frame.
 const (
 	nap          = 40 * time.Millisecond // of a sample, on the fastest node
 	nodeThreads  = 2
@@ -31,8 +32,8 @@ const (
 	stayRecipe   = "conv1-stay" // the same for frames that stay at the node where they enter
 )
 
-// napLag is how late the generator may be, at the 99th percentile, before a run is void: a quarter of the shortest frame. Of frames that
-// take 40 ms and more, load.LagLimit would void runs that it cannot have changed.
+// napLag is how late the generator may be, at the 99th percentile, before a run is void: a quarter of the shortest
+// frame. Of frames that take 40 ms and more, load.LagLimit would void runs that it cannot have changed.
 const napLag = nap / 4
 
 // late says that the generator was late, or "".
@@ -192,7 +193,8 @@ func theWay(ctx context.Context, s *suite) error {
 		return err
 	}
 	defer end()
-	// Frames enter at both in turn, so that whoever else uses the machine makes both slower, and no two are judged at a time.
+	// Frames enter at both in turn, so that whoever else uses the machine makes both slower, and no two are judged at a
+	// time.
 	const perSecond = 10
 	length := 2 * s.Unit
 	var cameras [2]*load.Client
@@ -271,8 +273,8 @@ func (s *suite) forwardingRow(ctx context.Context, peer *child, p50 func() (ther
 	return nil
 }
 
-// bareCalls starts a process that takes frames and drops them. The function that it returns calls it so often a second for a while, and gives the
-// median time of a call.
+// bareCalls starts a process that takes frames and drops them. The function that it returns calls it so often a second
+// for a while, and gives the median time of a call.
 func (s *suite) bareCalls(ctx context.Context) (bare func(length time.Duration, perSecond int) (time.Duration, error), end func(), err error) {
 	if s.Receiver == "" {
 		return nil, nil, errors.New("there is no program that receives")
@@ -332,7 +334,8 @@ func (s *suite) bareCalls(ctx context.Context) (bare func(length time.Duration, 
 	}, end, nil
 }
 
-// unequal: three nodes of different speed whose frames enter at each in turn, judged where they enter and where it is done first.
+// unequal: three nodes of different speed whose frames enter at each in turn, judged where they enter and where it is
+// done first.
 func unequal(ctx context.Context, s *suite) error {
 	naps := []time.Duration{nap, 2 * nap, 4 * nap}
 	nodes, stopAll, err := s.clusterOf(ctx, naps...)
@@ -442,7 +445,8 @@ func slower(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// slowDown makes a node slower after a while, and counts the frames that other nodes send it for so long once that has settled.
+// slowDown makes a node slower after a while, and counts the frames that other nodes send it for so long once that has
+// settled.
 func (n *child) slowDown(ctx context.Context, after, settled, length time.Duration, can float64) pair {
 	p := pair{before: can, after: can}
 	count := func(wait time.Duration) float64 {

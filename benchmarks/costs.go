@@ -124,7 +124,8 @@ func sizes(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// worstOf is what a megabyte costs beyond the smallest frame, which costs something whatever its size: the worst size's.
+// worstOf is what a megabyte costs beyond the smallest frame, which costs something whatever its size: the worst
+// size's.
 func worstOf(megabytes, costs []float64) (worst float64) {
 	for i := 1; i < len(costs); i++ {
 		worst = max(worst, (costs[i]-costs[0])/(megabytes[i]-megabytes[0]))

@@ -18,8 +18,8 @@ const (
 	loose      = 150 * time.Millisecond
 )
 
-// mixedDeadlines is P4: goodput over that of the best textbook policy, simulated on the same timetable with as many servers
-// as there are cores, each as fast as the raw loop.
+// mixedDeadlines is P4: goodput over that of the best textbook policy, simulated on the same timetable with as many
+// servers as there are cores, each as fast as the raw loop.
 func mixedDeadlines(ctx context.Context, s *suite) error {
 	w, n, c, err := s.deadlineNode(ctx)
 	if err != nil {
@@ -100,7 +100,8 @@ func (s *suite) mixedPair(ctx context.Context, w *workload, n *child, c *load.Cl
 	}
 	best, share := bestPolicy(t, cores(), time.Duration(float64(cores())/before.Rate*float64(time.Second)))
 	inQueue := best
-	inQueue.drops = true // a simulated server never slows down, so it may do without; one that falls behind serves only the late then
+	// a simulated server never slows down, so it may do without; one that falls behind serves only the late then
+	inQueue.drops = true
 	good, last, err := s.queueAfter(ctx, w, inQueue, t, after)
 	if err != nil {
 		return last, err
@@ -201,8 +202,8 @@ func cameras(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// mostCameras looks by halving for the largest number of cameras of which try serves enough in time; try returns that share, what
-// else there is to say, and why the run says nothing.
+// mostCameras looks by halving for the largest number of cameras of which try serves enough in time; try returns that
+// share, what else there is to say, and why the run says nothing.
 func (s *suite) mostCameras(together bool, wall float64, try func(count int, t load.Schedule) (share float64, note, fault string, err error)) (most int, notes, fault string, err error) {
 	low, high := 0, int(math.Ceil(1.05*wall))+1 // low is served, high is not
 	for count := max(1, int(0.85*wall)); high-low > 1; count = (low + high) / 2 {

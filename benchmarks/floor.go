@@ -22,8 +22,8 @@ type floor struct {
 // committed is about what one lone commit writes.
 const committed = 8 << 10
 
-// floorOf measures the floor for frames of a size at the times of a timetable. Both ends of the socket are in this process,
-// which is easier than between two.
+// floorOf measures the floor for frames of a size at the times of a timetable. Both ends of the socket are in this
+// process, which is easier than between two.
 func floorOf(ctx context.Context, dir string, size int, table load.Schedule) (f floor, err error) {
 	dir, err = os.MkdirTemp(dir, "floor")
 	if err != nil {

@@ -18,7 +18,8 @@ import (
 	"time"
 )
 
-// peer is a server that a user could pick instead of a node. Its program lies in benchmarks/peers, its packages in an environment of its own.
+// peer is a server that a user could pick instead of a node. Its program lies in benchmarks/peers, its packages in an
+// environment of its own.
 type peer struct {
 	name, version string
 	packaged      string   // its name on PyPI

@@ -36,10 +36,12 @@ func (c PeersConfig) models() string { return filepath.Join(c.Dir, "models") }
 func (c PeersConfig) graph() string { return filepath.Join(c.Dir, steelModel+".onnx") }
 
 const (
-	// peerBudget is the deadline of the pictures that come by a timetable, and peerLoad their rate as a share of what ours can do.
+	// peerBudget is the deadline of the pictures that come by a timetable, and peerLoad their rate as a share of what
+	// ours can do.
 	peerBudget = 50 * time.Millisecond
 	peerLoad   = 0.9
-	// warmUp is how long a server is at work before it is looked at: BentoML takes two seconds until it is at its speed.
+	// warmUp is how long a server is at work before it is looked at: BentoML takes two seconds until it is at its
+	// speed.
 	warmUp = 2 * time.Second
 )
 
@@ -57,8 +59,8 @@ type comparison struct {
 	all  []*contender // ours first
 }
 
-// RunPeers compares a node with other servers, in rounds in which each has its turn. A peer that is not installed, or does not start, is named
-// in the results.
+// RunPeers compares a node with other servers, in rounds in which each has its turn. A peer that is not installed, or
+// does not start, is named in the results.
 func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	if c.Rounds < 1 || c.Unit <= 0 {
 		return nil, fmt.Errorf("%w: %d rounds of %v: give at least one, and a length above 0", inspection.ErrInvalid, c.Rounds, c.Unit)
@@ -131,7 +133,8 @@ type node struct {
 	env           []string
 }
 
-// begin starts all. Each node first runs alone, for its memory: what nodes share, such as libraries, is counted in parts.
+// begin starts all. Each node first runs alone, for its memory: what nodes share, such as libraries, is counted in
+// parts.
 func (r *comparison) begin(ctx context.Context) error {
 	memory := map[string]int64{}
 	for _, n := range r.nodes() {
@@ -284,7 +287,8 @@ func (r *comparison) serve(ctx context.Context, p peer, setting string, scaled b
 	return &theirs{s, s.poster(r.work.jpegs, r.work.right, inFlight)}, nil
 }
 
-// round gives everyone a turn with all pictures in flight, then everyone one by the same timetable. Every other round goes backwards.
+// round gives everyone a turn with all pictures in flight, then everyone one by the same timetable. Every other round
+// goes backwards.
 func (r *comparison) round(ctx context.Context, number int) error {
 	order := slices.Clone(r.all)
 	if number%2 == 1 {

@@ -33,7 +33,8 @@ func TestClassOfReadsWhatEachPeerAnswers(t *testing.T) {
 	}
 }
 
-// KServe's protocol wants the exact length of the JSON that stands before the bytes, and of these with their own length.
+// KServe's protocol wants the exact length of the JSON that stands before the bytes, and of these with their own
+// length.
 func TestTritonsRequestSaysHowLongItsPartsAre(t *testing.T) {
 	p, jpeg := peer{triton: true}, bytes.Repeat([]byte{7}, 57_000)
 	body := p.body(jpeg)

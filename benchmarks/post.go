@@ -14,7 +14,8 @@ import (
 	"github.com/assay-vision/assay/camera/load"
 )
 
-// poster loads a server that takes a picture by HTTP and answers with the number of its class, as camera/load loads a node.
+// poster loads a server that takes a picture by HTTP and answers with the number of its class, as camera/load loads a
+// node.
 type poster struct {
 	client *http.Client
 	url    string
@@ -67,7 +68,8 @@ func (p *poster) closed(ctx context.Context, length time.Duration) ([]load.Outco
 	})
 }
 
-// open sends by a timetable, as load.Client.Open does: what finds the window full waits, and is not sent when its budget is over.
+// open sends by a timetable, as load.Client.Open does: what finds the window full waits, and is not sent when its
+// budget is over.
 func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Duration) ([]load.Outcome, error) {
 	start, due := time.Now(), make(chan load.Outcome, len(table))
 	go func() {
@@ -88,8 +90,8 @@ func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Dura
 	})
 }
 
-// together runs work once for each connection of the window and gathers what all of them add. A request that failed is a picture without an
-// answer; the error is of a server that answered none.
+// together runs work once for each connection of the window and gathers what all of them add. A request that failed is
+// a picture without an answer; the error is of a server that answered none.
 func (p *poster) together(work func(add func(load.Outcome, error))) (all []load.Outcome, err error) {
 	var mu sync.Mutex
 	var connections sync.WaitGroup

@@ -12,9 +12,9 @@ import (
 	"github.com/assay-vision/assay/camera/load"
 )
 
-// queue serves a timetable by the raw loop's callers in this process: frames wait in a policy's order, and nothing is sent, recorded or
-// kept. It is what this machine can keep of deadlines in these minutes, whoever serves: its cores are not always there when
-// they are wanted, which the simulated servers of P4 and the ideal of P3 do not know.
+// queue serves a timetable by the raw loop's callers in this process: frames wait in a policy's order, and nothing is
+// sent, recorded or kept. It is what this machine can keep of deadlines in these minutes, whoever serves: its cores are
+// not always there when they are wanted, which the simulated servers of P4 and the ideal of P3 do not know.
 type queue struct {
 	policy   policy
 	table    load.Schedule
@@ -73,8 +73,8 @@ func (q *queue) done(frame int) {
 	q.good[frame] = time.Since(q.begin) <= waits(q.table, frame, q.deadline).deadline
 }
 
-// queued serves a timetable by the raw loop in its fastest setting, a frame a call, and returns which frames were in time.
-// rate is what the loop does in frames a second.
+// queued serves a timetable by the raw loop in its fastest setting, a frame a call, and returns which frames were in
+// time. rate is what the loop does in frames a second.
 func (w *workload) queued(ctx context.Context, p policy, table load.Schedule, deadline time.Duration, rate float64) (good []bool, err error) {
 	setting := raw.Fastest(w.sweep)
 	setting.Batch = 1
@@ -105,8 +105,8 @@ func shareOf(good []bool) float64 {
 	return float64(n) / float64(max(1, len(good)))
 }
 
-// queueAfter runs the queue on the timetable of a served run, right after it, and then the raw loop again. between is the
-// raw loop before it.
+// queueAfter runs the queue on the timetable of a served run, right after it, and then the raw loop again. between is
+// the raw loop before it.
 func (s *suite) queueAfter(ctx context.Context, w *workload, p policy, table load.Schedule, between raw.Figures) (good []bool, after raw.Figures, err error) {
 	if good, err = w.queued(ctx, p, table, deadline, between.Rate); err != nil {
 		return nil, after, err
@@ -121,8 +121,8 @@ type besides struct {
 	shares []float64
 }
 
-// add takes a served run's share in time, between the raw loop before and after it, the queue's on the same timetable, and the
-// rate of the raw loop after that.
+// add takes a served run's share in time, between the raw loop before and after it, the queue's on the same timetable,
+// and the rate of the raw loop after that.
 func (b *besides) add(served pair, queued, after float64) {
 	b.shares = append(b.shares, queued)
 	p := pair{figure: served.figure / queued, before: served.after, after: after, fault: served.void()}

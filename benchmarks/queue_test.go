@@ -29,8 +29,8 @@ func (q *queue) drive(servers int, service time.Duration) []bool {
 	return q.good
 }
 
-// TestQueueKeepsThePolicy holds the queue, served by workers that sleep exactly as long as the simulation's servers, to the
-// simulation, which is written apart from it.
+// TestQueueKeepsThePolicy holds the queue, served by workers that sleep exactly as long as the simulation's servers, to
+// the simulation, which is written apart from it.
 func TestQueueKeepsThePolicy(t *testing.T) {
 	const service = 9 * time.Millisecond
 	bursts, err := load.Bursts(0.9*2/service.Seconds(), 6, 20*time.Second, 7)
@@ -66,8 +66,10 @@ func TestQueueTakesItsDeadline(t *testing.T) {
 		service, estimate time.Duration
 		want              []bool
 	}{
-		{"as thought", 20 * ms, 20 * ms, []bool{true, true, false, false, true}},          // the third would end 60 ms after it came
-		{"slower than thought", 30 * ms, 1 * ms, []bool{true, false, false, false, true}}, // the second runs, and is late
+		// the third would end 60 ms after it came
+		{"as thought", 20 * ms, 20 * ms, []bool{true, true, false, false, true}},
+		// the second runs, and is late
+		{"slower than thought", 30 * ms, 1 * ms, []bool{true, false, false, false, true}},
 		{"faster than thought", 10 * ms, 51 * ms, []bool{false, false, false, false, false}},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Receive takes frames on a Unix socket, or on host:port, by a node's gRPC settings, drops each in the pieces in which it came and answers it
-// with an empty message, until ctx ends: what no node that is spoken to by gRPC can do without.
+// Receive takes frames on a Unix socket, or on host:port, by a node's gRPC settings, drops each in the pieces in which
+// it came and answers it with an empty message, until ctx ends: what no node that is spoken to by gRPC can do without.
 func Receive(ctx context.Context, address string) error {
 	network := "unix"
 	if _, _, err := net.SplitHostPort(address); err == nil {
@@ -56,8 +56,8 @@ type dropping struct{ encoding.CodecV2 }
 
 func (dropping) Unmarshal(mem.BufferSlice, any) error { return nil }
 
-// received measures the CPU that a receiver in a process of its own takes for raw frames of some sizes, one at a time, for so
-// long each. program is one that calls Receive when it is given -receive and a socket.
+// received measures the CPU that a receiver in a process of its own takes for raw frames of some sizes, one at a time,
+// for so long each. program is one that calls Receive when it is given -receive and a socket.
 func received(ctx context.Context, program, dir string, sizes [][2]int, long time.Duration) (costs []time.Duration, err error) {
 	socket := filepath.Join(dir, "receiver.sock")
 	receiver := exec.CommandContext(ctx, program, "-receive", socket)

@@ -16,8 +16,8 @@ func networks() (all []string) {
 	return all
 }
 
-// writeRecipes writes the recipes of all benchmarks. PASS images are not kept. The budget is long: a benchmark that has a
-// deadline states it with each frame.
+// writeRecipes writes the recipes of all benchmarks. PASS images are not kept. The budget is long: a benchmark that has
+// a deadline states it with each frame.
 func writeRecipes(dir string, series *synthetic.Series) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err

@@ -32,8 +32,8 @@ func lightFrames() ([]inspection.Frame, error) {
 	return frames, nil
 }
 
-// recordingInTime is P10d: the share of light pictures that are judged right within 50 ms at 0.9 of the capacity, over that
-// of the node that forgets, on the same timetable.
+// recordingInTime is P10d: the share of light pictures that are judged right within 50 ms at 0.9 of the capacity, over
+// that of the node that forgets, on the same timetable.
 func recordingInTime(ctx context.Context, s *suite) error {
 	w, err := s.load(ctx, "steel")
 	if err != nil {

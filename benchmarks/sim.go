@@ -98,7 +98,8 @@ func bestPolicy(s load.Schedule, servers int, service time.Duration) (best polic
 	return best, share
 }
 
-// edfDrop runs the frame whose deadline is next and drops the hopeless: where all have one budget, in the order in which they came.
+// edfDrop runs the frame whose deadline is next and drops the hopeless: where all have one budget, in the order in
+// which they came.
 func edfDrop() policy {
 	all := policies()
 	return all[len(all)-1]

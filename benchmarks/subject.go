@@ -73,8 +73,8 @@ type theirs struct {
 
 func (t *theirs) pids() []int { return familyOf(t.cmd.Process.Pid) }
 
-// Some peers look for work thousands of times a second while there is none. Connections do not last: when it goes on, a server closes those that
-// were idle for too long, just as the first pictures come.
+// Some peers look for work thousands of times a second while there is none. Connections do not last: when it goes on, a
+// server closes those that were idle for too long, just as the first pictures come.
 func (t *theirs) rest() {
 	t.client.CloseIdleConnections()
 	signal(t.pids(), syscall.SIGSTOP)

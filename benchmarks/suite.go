@@ -21,16 +21,19 @@ import (
 
 // Config says what to run and for how long.
 type Config struct {
-	Program    string        // assayd
-	Unrecorded string        // assayd built with -tags assay_failpoint, which can leave out the record; empty: what needs it is left out
-	Receiver   string        // a program that calls Receive when it is given -receive and a socket; empty: P8b has nothing beside it
-	Models     string        // folder of the benchmarks' networks
-	Dir        string        // for data; a local disk like that of a node
-	Only       []string      // ids to run, such as P1; empty: all
-	Pairs      int           // A B pairs of one figure
-	Unit       time.Duration // length of one run; some take several
-	Profiles   string        // folder for a CPU profile of the node in each benchmark, which costs it some speed; empty: none
-	Progress   io.Writer     // what is being done, line by line
+	Program string // assayd
+	// assayd built with -tags assay_failpoint, which can leave out the record; empty: what needs it is left out
+	Unrecorded string
+	// a program that calls Receive when it is given -receive and a socket; empty: P8b has nothing beside it
+	Receiver string
+	Models   string        // folder of the benchmarks' networks
+	Dir      string        // for data; a local disk like that of a node
+	Only     []string      // ids to run, such as P1; empty: all
+	Pairs    int           // A B pairs of one figure
+	Unit     time.Duration // length of one run; some take several
+	// folder for a CPU profile of the node in each benchmark, which costs it some speed; empty: none
+	Profiles string
+	Progress io.Writer // what is being done, line by line
 }
 
 // Validate names the field that cannot work.
@@ -174,8 +177,8 @@ func (s *suite) node(ctx context.Context, recorded bool) (*child, error) {
 	return n, err
 }
 
-// kind is networks of one kind, small to large, of which a machine is given the one that comes nearest to the middle of a
-// range. Without a range there is one network.
+// kind is networks of one kind, small to large, of which a machine is given the one that comes nearest to the middle of
+// a range. Without a range there is one network.
 type kind struct {
 	networks    []string
 	least, most time.Duration // of one frame by one thread
@@ -192,8 +195,8 @@ func (k kind) outside(one time.Duration) string {
 	return fmt.Sprintf("no network takes %v to %v here: a frame takes %.2f ms by one thread", k.least, k.most, ms(one))
 }
 
-// kinds are the networks that were made for benchmarks, by workload. A bar is for networks that take 8 to 11 ms, or about
-// 1 ms, a frame on one core of the machine at hand.
+// kinds are the networks that were made for benchmarks, by workload. A bar is for networks that take 8 to 11 ms, or
+// about 1 ms, a frame on one core of the machine at hand.
 func kinds() map[string]kind {
 	return map[string]kind{
 		"conv9": {[]string{"conv9", "conv9-large", "conv9-xlarge", "conv9-xxlarge"}, 8 * time.Millisecond, 11 * time.Millisecond},
@@ -335,8 +338,8 @@ type served struct {
 	wakeUps float64       // how often a thread of the node went to sleep and was woken, for each answered frame
 }
 
-// void says why the run says nothing, or "": the generator was late, or answers that a figure is divided by were not the
-// model's right ones. A run that drops counts those in its figure.
+// void says why the run says nothing, or "": the generator was late, or answers that a figure is divided by were not
+// the model's right ones. A run that drops counts those in its figure.
 func (r served) void() string {
 	if why := r.flaws(); why != "" && !r.drops {
 		return why
@@ -364,7 +367,8 @@ func (r served) flaws() string {
 	return fmt.Sprintf("of %d frames %s", r.report.Frames, strings.Join(parts, ", "))
 }
 
-// notTaken says why a run whose frames all come too late says nothing, or "": the node must have taken and answered each.
+// notTaken says why a run whose frames all come too late says nothing, or "": the node must have taken and answered
+// each.
 func (r served) notTaken() string {
 	if r.report.Missing > 0 || strings.Contains(r.others, string(inspection.ReasonOverloaded)) {
 		return r.flaws()

@@ -412,8 +412,8 @@ func goodput(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// refused is P3d: what a frame that comes too late costs the node, which takes it, records its fallback and keeps its image
-// all the same, over what a judged one costs the raw loop.
+// refused is P3d: what a frame that comes too late costs the node, which takes it, records its fallback and keeps its
+// image all the same, over what a judged one costs the raw loop.
 func refused(ctx context.Context, s *suite) error {
 	const tooLate = 5 * time.Millisecond // less than the network takes
 	w, n, c, err := s.deadlineNode(ctx)

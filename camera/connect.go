@@ -88,8 +88,8 @@ func (s *Stream) connect() *link {
 	return nil
 }
 
-// warm reports whether a node says that it will judge the stream's frames. A recipe that it does not know will not become
-// ready: the node records that.
+// warm reports whether a node says that it will judge the stream's frames. A recipe that it does not know will not
+// become ready: the node records that.
 func (s *Stream) warm(l *link) bool {
 	recipe := cmp.Or(s.cfg.Recipe, l.welcome.GetAssigned().GetRecipe().GetName())
 	for _, r := range l.welcome.GetRecipes() {
@@ -233,7 +233,8 @@ var (
 // maxQuiet is how many of the times within which a node promised to say something it may be silent.
 const maxQuiet = 4
 
-// lookAfter ends a link that does not answer, and sends notes again that were not acknowledged. It is called every so often.
+// lookAfter ends a link that does not answer, and sends notes again that were not acknowledged. It is called every so
+// often.
 func (s *Stream) lookAfter(l *link, every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -317,7 +318,8 @@ func (s *Stream) homeward(l *link) homeward {
 	return h
 }
 
-// firstHealthy returns a link to a node that will judge and record, or nil: no node is left for one that would fall back.
+// firstHealthy returns a link to a node that will judge and record, or nil: no node is left for one that would fall
+// back.
 func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 	for _, addr := range addrs {
 		l, err := s.dial(ctx, addr)

@@ -9,8 +9,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// What a fault of the frame itself decides is UNDETERMINED, whatever the recipe's fallback; the node hears what the gate was
-// told, whose part it was and why.
+// What a fault of the frame itself decides is UNDETERMINED, whatever the recipe's fallback; the node hears what the
+// gate was told, whose part it was and why.
 func TestABadPictureIsUndeterminedAndSaysWhy(t *testing.T) {
 	node := newNode(t, nil)
 	s := connected(t, testStream(t, nil, node.addr))

@@ -33,7 +33,8 @@ type fakeNode struct {
 	frame   func(c *call, h *assayv1.FrameHeader) error // nil: PASS, recorded; an error ends the stream
 	cold    func() bool                                 // the recipe's model is not warm yet; nil: it is
 	deaf    bool                                        // acknowledges no announcement and no drop
-	alive   time.Duration                               // promised time between signs of life, of which none comes; 0: no promise
+	// promised time between signs of life, of which none comes; 0: no promise
+	alive time.Duration
 
 	full, away atomic.Bool // what its Welcome says of the disk and the database
 

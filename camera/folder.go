@@ -24,25 +24,25 @@ type FolderConfig struct {
 	Dir string
 	// Files are single pictures, by path, instead of a folder.
 	Files []string
-	// CSV is the path of a table of frames; empty means frames.csv in Dir where there is one. Its rows choose the pictures and
-	// their order. See ReadFramesCSV.
+	// CSV is the path of a table of frames; empty means frames.csv in Dir where there is one. Its rows choose the
+	// pictures and their order. See ReadFramesCSV.
 	CSV string
 	// Recursive takes the pictures of sub-folders too, but for hidden ones. Rows of a CSV may always name them.
 	Recursive bool
-	// NoSerial leaves the serial empty where no CSV gives one; false means that a file's name without folder and ending is the
-	// serial, unless the CSV has a column serial.
+	// NoSerial leaves the serial empty where no CSV gives one; false means that a file's name without folder and ending
+	// is the serial, unless the CSV has a column serial.
 	NoSerial bool
-	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one is an ErrShot. 0
-	// means 64 MiB.
+	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one is an
+	// ErrShot. 0 means 64 MiB.
 	MaxBytes int64
-	// Levels maps samples of more than 8 bits to 8; a CSV may give each picture its own. Without them such a picture is an
-	// ErrShot.
+	// Levels maps samples of more than 8 bits to 8; a CSV may give each picture its own. Without them such a picture is
+	// an ErrShot.
 	Levels formats.Levels
 }
 
-// Folder is a Source of the picture files of a folder, hidden ones left out: in natural order (board2 before board10) or that of
-// a frames.csv. A file's bytes tell its format, see package formats; one that cannot be read, is too large or gone is an
-// ErrShot. A file that neither is a picture nor is called one is left out, see LeftOut.
+// Folder is a Source of the picture files of a folder, hidden ones left out: in natural order (board2 before board10)
+// or that of a frames.csv. A file's bytes tell its format, see package formats; one that cannot be read, is too large
+// or gone is an ErrShot. A file that neither is a picture nor is called one is left out, see LeftOut.
 type Folder struct {
 	dir      string
 	maxBytes int64
@@ -63,8 +63,8 @@ type folderItem struct {
 // LeftOut is something in a folder that no shot stands for.
 type LeftOut struct{ Name, Why string }
 
-// NewFolder lists the pictures. It fails where there are none, and where the CSV has a fault: then the error lists all of them
-// with their lines, rows that name a file that is not there or not in the folder among them.
+// NewFolder lists the pictures. It fails where there are none, and where the CSV has a fault: then the error lists all
+// of them with their lines, rows that name a file that is not there or not in the folder among them.
 func NewFolder(cfg FolderConfig) (*Folder, error) {
 	maxBytes, err := checkMaxBytes(cfg.MaxBytes)
 	if err != nil {
@@ -255,7 +255,8 @@ func (f *Folder) Next(ctx context.Context) (Shot, error) {
 	if err != nil {
 		return shot, f.bad(item, err)
 	}
-	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime()) // an old file must not pass for a new measurement
+	// an old file must not pass for a new measurement
+	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
 	shot.Frame.Image, err = formats.Read(data, formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes})
 	if err != nil {
 		shot.Frame.Image = inspection.Image{}

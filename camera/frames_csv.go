@@ -90,9 +90,9 @@ func FrameColumns() []string {
 }
 
 // ReadFramesCSV reads a frames.csv: a header row with column names out of FrameColumns in any order, of which file is
-// required, and a row for each frame. An empty cell says nothing. Spaces around cells are cut, a byte-order mark and CRLF
-// are taken. It reads on after a bad row; the error, an inspection.ErrInvalid, lists the faults with their lines. columns are
-// those that the header has.
+// required, and a row for each frame. An empty cell says nothing. Spaces around cells are cut, a byte-order mark and
+// CRLF are taken. It reads on after a bad row; the error, an inspection.ErrInvalid, lists the faults with their lines.
+// columns are those that the header has.
 func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
 	in := bufio.NewReader(r)
 	if mark, err := in.Peek(3); err == nil && bytes.Equal(mark, []byte("\uFEFF")) {

@@ -90,7 +90,8 @@ func FuzzFramesCSV(f *testing.F) {
 	})
 }
 
-// wantSameAgain writes the rows' files and serials as a plain table and reads them again: nothing may be lost or moved by one.
+// wantSameAgain writes the rows' files and serials as a plain table and reads them again: nothing may be lost or moved
+// by one.
 func wantSameAgain(t *testing.T, rows []FrameRow, columns []string) {
 	t.Helper()
 	if !slices.Contains(columns, "file") {

@@ -100,8 +100,9 @@ func (s *Stream) giveUp(k *kept, reason string, err error) {
 	s.dropped(k.Ticket, reason, err)
 }
 
-// dropped settles a frame that no node will record and reports the gap, with what the gate was told. A fault of the frame
-// itself is UNDETERMINED, as it would be on the node; a frame that was given up for want of room or time gets the fallback.
+// dropped settles a frame that no node will record and reports the gap, with what the gate was told. A fault of the
+// frame itself is UNDETERMINED, as it would be on the node; a frame that was given up for want of room or time gets the
+// fallback.
 func (s *Stream) dropped(t *Ticket, reason string, err error) {
 	o := &t.outcome
 	o.Dropped, o.Err = true, err
@@ -119,14 +120,16 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 	case t.act(v, inspection.SourceCamera, dropReason(err)):
 		s.stats.FellBack++
 		s.announce(t)
-	case o.Verdict.MoreCareful(inspection.Undetermined) && s.notes.open[o.Frame.Key.Seq] == nil: // the gap alone says less
+	// the gap alone says less
+	case o.Verdict.MoreCareful(inspection.Undetermined) && s.notes.open[o.Frame.Key.Seq] == nil:
 		s.announce(t)
 	}
 	close(t.settled)
 	s.ring()
 }
 
-// ownFault reports whether a frame was dropped for what it is: a picture that cannot be had, is too large or breaks a rule.
+// ownFault reports whether a frame was dropped for what it is: a picture that cannot be had, is too large or breaks a
+// rule.
 func ownFault(err error) bool {
 	return errors.Is(err, ErrShot) || errors.Is(err, inspection.ErrImageTooLarge) || errors.Is(err, inspection.ErrImage) || errors.Is(err, inspection.ErrInvalid)
 }

@@ -154,8 +154,8 @@ func (s *Stream) next(l *link) (msg *assayv1.InspectRequest, image *inspection.B
 	}
 }
 
-// pick chooses the frame to send: one that still waits for its verdict before one that only has to be recorded, the oldest
-// first. Without one it says when to look again; 0 is when something changes.
+// pick chooses the frame to send: one that still waits for its verdict before one that only has to be recorded, the
+// oldest first. Without one it says when to look again; 0 is when something changes.
 func (s *Stream) pick() (k *kept, pause time.Duration) {
 	var settled *kept
 	now := time.Now()
@@ -184,7 +184,8 @@ func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
 	switch {
 	case k.deadline.IsZero():
 	case k.hasVerdict() || left <= 0:
-		// The gate has its verdict. What the model says is still evidence, and it gets the recipe's whole time to say it.
+		// The gate has its verdict. What the model says is still evidence, and it gets the recipe's whole time to say
+		// it.
 		header.Budget = nil
 	default:
 		budget = left - min(s.cfg.Margin, left/4)

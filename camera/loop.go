@@ -10,8 +10,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Loop is a Source that goes through another from beginning to end several times. A part that comes round again is measured
-// again, which is a new run: from the second round on the run id is "round-2", or the source's own with "/round-2" behind it.
+// Loop is a Source that goes through another from beginning to end several times. A part that comes round again is
+// measured again, which is a new run: from the second round on the run id is "round-2", or the source's own with
+// "/round-2" behind it.
 type Loop struct {
 	open   func() (Source, error)
 	rounds int
@@ -24,7 +25,8 @@ type Loop struct {
 	source Source     // written by Next alone, under mu
 }
 
-// NewLoop opens the first round. open yields the source for one round, from its beginning; rounds is how often, 0 for ever.
+// NewLoop opens the first round. open yields the source for one round, from its beginning; rounds is how often, 0 for
+// ever.
 func NewLoop(rounds int, open func() (Source, error)) (*Loop, error) {
 	if rounds < 0 {
 		return nil, fmt.Errorf("%w: rounds is %d: use a number above 0, or 0 for ever", inspection.ErrInvalid, rounds)
@@ -44,8 +46,8 @@ func (l *Loop) Len() int {
 	return l.rounds * l.length
 }
 
-// Next is the next shot of this round, or the first of the next one. A round without any shot ends the source, so that an
-// empty one does not spin.
+// Next is the next shot of this round, or the first of the next one. A round without any shot ends the source, so that
+// an empty one does not spin.
 func (l *Loop) Next(ctx context.Context) (Shot, error) {
 	if l.closed {
 		return Shot{}, fmt.Errorf("loop: %w", inspection.ErrClosed)

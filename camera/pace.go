@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Paced is a Source that keeps the time of a line: the i-th shot is due at start + i/rate, whatever became of those before.
-// It is an open loop: a shot that is asked for too late comes at once, and the next is not put off, so the rate holds over any
-// time and a slow receiver sees how far behind it is (Shot.Due). The start is the first Next.
+// Paced is a Source that keeps the time of a line: the i-th shot is due at start + i/rate, whatever became of those
+// before. It is an open loop: a shot that is asked for too late comes at once, and the next is not put off, so the rate
+// holds over any time and a slow receiver sees how far behind it is (Shot.Due). The start is the first Next.
 type Paced struct {
 	wrapped
 	rate  float64
@@ -33,7 +33,8 @@ func NewPaced(source Source, rate float64) (*Paced, error) {
 	return &Paced{wrapped: wrapped{source}, rate: rate}, nil
 }
 
-// Next reads the next shot and waits until it is due. A bad shot takes its turn like a good one; the source's end comes at once.
+// Next reads the next shot and waits until it is due. A bad shot takes its turn like a good one; the source's end comes
+// at once.
 func (p *Paced) Next(ctx context.Context) (Shot, error) {
 	if p.start.IsZero() {
 		p.start = time.Now()

@@ -68,7 +68,8 @@ func TestPacedNeverDrifts(t *testing.T) {
 			due := start.Add(time.Duration(float64(i) / rate * 1e9))
 			at := due
 			if i >= 300 && i < 450 {
-				at = start.Add(15 * time.Second) // a receiver that slept from the 300th shot on: what is overdue comes at once
+				// a receiver that slept from the 300th shot on: what is overdue comes at once
+				at = start.Add(15 * time.Second)
 			}
 			if !shot.Due.Equal(due) || !time.Now().Equal(at) {
 				t.Fatalf("shot %d is due at %v and came at %v, want %v and %v", i, shot.Due.Sub(start), time.Since(start), due.Sub(start), at.Sub(start))

@@ -18,12 +18,13 @@ import (
 // default.
 const DefaultMaxBytes = 64 << 20
 
-// hidden says whether a file's name, not its path, is hidden. Programs write so before they rename, and some systems keep
-// attributes so.
+// hidden says whether a file's name, not its path, is hidden. Programs write so before they rename, and some systems
+// keep attributes so.
 func hidden(name string) bool { return strings.HasPrefix(name, ".") }
 
-// FileStem is a file's name without folder and ending, fit to identify a part. Bytes that are no UTF-8 are written as \xNN: file names of
-// other encodings (GBK, Shift JIS) do not say which one it is, and one common sign in their place could give two parts one serial.
+// FileStem is a file's name without folder and ending, fit to identify a part. Bytes that are no UTF-8 are written as
+// \xNN: file names of other encodings (GBK, Shift JIS) do not say which one it is, and one common sign in their place
+// could give two parts one serial.
 func FileStem(name string) string {
 	base := path.Base(filepath.ToSlash(name))
 	stem := strings.TrimSuffix(base, path.Ext(base))
@@ -49,8 +50,8 @@ func serialFromName(name string) (string, error) {
 	return serial, nil
 }
 
-// readPicture reads a whole regular file of 1 to limit bytes and says which file it was: the one that was open, whatever
-// has its name by now. It neither waits for a pipe nor reads more than limit.
+// readPicture reads a whole regular file of 1 to limit bytes and says which file it was: the one that was open,
+// whatever has its name by now. It neither waits for a pipe nor reads more than limit.
 func readPicture(file string, limit int64) ([]byte, fs.FileInfo, error) {
 	if info, err := os.Stat(file); err != nil {
 		return nil, nil, withoutPath(err)

@@ -13,14 +13,14 @@ import (
 
 // Run sends every shot of src and calls each once for every one of them, as soon as it is settled, one call at a time.
 // It returns when src is at its end and all its shots are settled. A source that keeps time (Shot.Due) is followed, and
-// latency and deadline count from when the picture was due; of any other, a shot is sent when the node has a credit free
-// for it, so that no clock runs while pictures queue.
+// latency and deadline count from when the picture was due; of any other, a shot is sent when the node has a credit
+// free for it, so that no clock runs while pictures queue.
 //
 // A bad picture (ErrShot) is reported as dropped and given to each like the others.
 //
-// Run ends early with the first error of src, each or Settle, or with ctx's. It then sends no more and closes the stream,
-// which waits StreamConfig.CloseWait at most until what was sent is recorded; each is told what became of it. A shot that
-// was not sent is settled as not recorded and is not given to each.
+// Run ends early with the first error of src, each or Settle, or with ctx's. It then sends no more and closes the
+// stream, which waits StreamConfig.CloseWait at most until what was sent is recorded; each is told what became of it. A
+// shot that was not sent is settled as not recorded and is not given to each.
 func (s *Stream) Run(ctx context.Context, src Source, each func(Shot, Outcome) error) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
@@ -83,8 +83,8 @@ func settle(src Source, shot Shot, recorded bool) error {
 	return nil
 }
 
-// feed gives the shots of src to the stream until its end or ctx's: sent gets each that was taken, skipped each that was
-// not, and whether the source waits to hear of it.
+// feed gives the shots of src to the stream until its end or ctx's: sent gets each that was taken, skipped each that
+// was not, and whether the source waits to hear of it.
 func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket), skipped func(Shot, Outcome, bool)) error {
 	for {
 		shot, err := src.Next(ctx)

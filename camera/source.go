@@ -35,25 +35,25 @@ type Shot struct {
 	mark uint64
 }
 
-// Source yields pictures in order. Next returns io.EOF when there are no more; any other error ends the source, unless it
-// wraps ErrShot: then only this picture is bad, the shot that comes with the error holds its Name, what is known of the
-// frame and no image, and Next may be called again. Where ctx ends first, Next returns its error and loses no picture.
-// One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
+// Source yields pictures in order. Next returns io.EOF when there are no more; any other error ends the source, unless
+// it wraps ErrShot: then only this picture is bad, the shot that comes with the error holds its Name, what is known of
+// the frame and no image, and Next may be called again. Where ctx ends first, Next returns its error and loses no
+// picture. One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
 // inspection.ErrClosed.
 type Source interface {
 	Next(ctx context.Context) (Shot, error)
 	Close() error
 }
 
-// Settler is a Source that wants to know what became of each shot, in any order and from any goroutine, also after Close:
-// recorded says that a node has the frame on disk. A shot of Next is settled once; one that came with ErrShot is settled
-// already. Settle may be called again after an error.
+// Settler is a Source that wants to know what became of each shot, in any order and from any goroutine, also after
+// Close: recorded says that a node has the frame on disk. A shot of Next is settled once; one that came with ErrShot is
+// settled already. Settle may be called again after an error.
 type Settler interface {
 	Settle(shot Shot, recorded bool) error
 }
 
-// Sized is a Source that knows beforehand how many shots it yields in all, bad ones included: for progress bars. -1 means
-// that nobody can tell.
+// Sized is a Source that knows beforehand how many shots it yields in all, bad ones included: for progress bars. -1
+// means that nobody can tell.
 type Sized interface {
 	Len() int
 }

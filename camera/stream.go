@@ -16,8 +16,8 @@ import (
 )
 
 // Stream brings frames to a node and loses none: each is kept until a node has it on disk, and is sent again under the
-// same key, to any node, until then. Every frame has a verdict by its deadline, the node's or the camera's own fallback.
-// It is safe for concurrent use.
+// same key, to any node, until then. Every frame has a verdict by its deadline, the node's or the camera's own
+// fallback. It is safe for concurrent use.
 type Stream struct {
 	cfg    StreamConfig
 	log    *slog.Logger
@@ -38,9 +38,10 @@ type Stream struct {
 	link    *link            // nil while there is no connection
 	terms   map[string]terms // by recipe; "": the one of the station's job order, which holds where nobody names any
 	peers   []string
-	refused bool      // every address of the last round said no in a way that waiting does not mend
-	lastErr error     // of the last connection
-	hangs   string    // address of the node that was left because it said nothing; empty: none was, or it has been connected since
+	refused bool  // every address of the last round said no in a way that waiting does not mend
+	lastErr error // of the last connection
+	// address of the node that was left because it said nothing; empty: none was, or it has been connected since
+	hangs   string
 	unready time.Time // since when nodes were passed over because their model is not warm; zero: none was
 	stats   Stats
 }
@@ -142,12 +143,12 @@ func (s *Stream) Connect(ctx context.Context) error {
 	return nil
 }
 
-// Send takes a frame into care and returns its ticket. Frame.Key and Frame.Attempt are the stream's to set; the recipe is
-// the stream's where the frame names none; Budget counts from now on, and Age is how old the image is now.
-// The stream takes its own reference to the image.
+// Send takes a frame into care and returns its ticket. Frame.Key and Frame.Attempt are the stream's to set; the recipe
+// is the stream's where the frame names none; Budget counts from now on, and Age is how old the image is now. The
+// stream takes its own reference to the image.
 //
-// Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's words break a rule, and it was
-// not taken. ErrClosed: the stream was closed. Else the error is ctx's.
+// Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's words break a rule, and it
+// was not taken. ErrClosed: the stream was closed. Else the error is ctx's.
 func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, error) {
 	return s.send(ctx, frame, time.Now().Add(-frame.Age), time.Time{})
 }
@@ -182,8 +183,8 @@ func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since 
 	}
 }
 
-// Skip gives a number to a frame that there is no picture of and reports it as dropped, so that a picture that could not
-// be had becomes a row and not a silence. reason is one word in capitals, err why.
+// Skip gives a number to a frame that there is no picture of and reports it as dropped, so that a picture that could
+// not be had becomes a row and not a silence. reason is one word in capitals, err why.
 func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome {
 	if named, invalid := s.named(frame); invalid == nil {
 		frame = named
@@ -286,9 +287,9 @@ func (s *Stream) wait(ctx context.Context, atMost time.Duration) error {
 	return nil
 }
 
-// Close takes no more frames, waits until all are recorded, with what was announced and dropped, and ends the connection.
-// When ctx ends first it gives up what is left, whose tickets say so, and returns an error that counts it. It may be
-// called again.
+// Close takes no more frames, waits until all are recorded, with what was announced and dropped, and ends the
+// connection. When ctx ends first it gives up what is left, whose tickets say so, and returns an error that counts it.
+// It may be called again.
 func (s *Stream) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true

@@ -475,7 +475,8 @@ func TestFramesInTimeGoFirst(t *testing.T) {
 	}
 }
 
-// A camera that names no recipe keeps time by the one of its station's job order, also when that changes, and looks for a node that is warm.
+// A camera that names no recipe keeps time by the one of its station's job order, also when that changes, and looks for
+// a node that is warm.
 func TestAssignedRecipe(t *testing.T) {
 	var hellos atomic.Int32
 	silent := make(chan struct{})

@@ -31,12 +31,12 @@ type StreamConfig struct {
 	// Policy is what happens to a frame beyond that.
 	Policy Policy
 
-	// Fallback and Budget stand for a recipe's until a node has told them in its Welcome, and for recipes that it does not
-	// know. Fallback is FAIL, REVIEW or UNDETERMINED (the zero value). A Budget of 0 means no deadline.
+	// Fallback and Budget stand for a recipe's until a node has told them in its Welcome, and for recipes that it does
+	// not know. Fallback is FAIL, REVIEW or UNDETERMINED (the zero value). A Budget of 0 means no deadline.
 	Fallback inspection.Verdict
 	Budget   time.Duration
-	// Margin is taken off the budget that a frame carries, for the way to the node and back; at most a quarter of what is
-	// left. 0: none.
+	// Margin is taken off the budget that a frame carries, for the way to the node and back; at most a quarter of what
+	// is left. 0: none.
 	Margin time.Duration
 
 	// ConnectTimeout bounds one attempt, from dialing to Welcome.
@@ -54,8 +54,8 @@ type StreamConfig struct {
 	// ResendMin and ResendMax bound the wait before a frame that was answered with recorded=false is sent again.
 	ResendMin, ResendMax time.Duration
 
-	// CloseWait is how long a Run that ends early waits for what was sent to be recorded, before it gives that up. 0: not at
-	// all.
+	// CloseWait is how long a Run that ends early waits for what was sent to be recorded, before it gives that up. 0:
+	// not at all.
 	CloseWait time.Duration
 
 	// DialOptions are gRPC's. Without transport credentials among them: plaintext.

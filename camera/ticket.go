@@ -14,8 +14,8 @@ type Outcome struct {
 	Verdict inspection.Verdict
 	Source  inspection.Source // who is behind Verdict; SourceCamera where the stream fell back by itself
 	Reason  inspection.Reason
-	// FellBack: no answer was there by the deadline, or ever, and Verdict is the camera's own fallback. It stays what to
-	// act on, whatever a node says later.
+	// FellBack: no answer was there by the deadline, or ever, and Verdict is the camera's own fallback. It stays what
+	// to act on, whatever a node says later.
 	FellBack bool
 	// Answer is the last one that a node gave, nil where none did. It may differ from Verdict when it came too late.
 	Answer *inspection.Answer
@@ -23,7 +23,8 @@ type Outcome struct {
 	Recorded bool
 	// Announced: a node has on disk what the camera told the gate by itself, or on an answer that was not recorded.
 	Announced bool
-	// Dropped: the frame was given up, by policy, because no node takes it, or because the stream was closed; Err says why.
+	// Dropped: the frame was given up, by policy, because no node takes it, or because the stream was closed; Err says
+	// why.
 	Dropped bool
 	Err     error
 	// Sends is how often the frame was sent.
@@ -41,8 +42,8 @@ type Ticket struct {
 	outcome Outcome       // guarded by s.mu
 }
 
-// Verdict waits until there is something to act on: the node's answer, or the camera's own fallback at the deadline. The
-// error is ctx's.
+// Verdict waits until there is something to act on: the node's answer, or the camera's own fallback at the deadline.
+// The error is ctx's.
 func (t *Ticket) Verdict(ctx context.Context) (Outcome, error) { return t.wait(ctx, t.acted) }
 
 // Settled waits until the frame is recorded or given up. The error is ctx's; the stream goes on with the frame.

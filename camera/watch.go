@@ -29,42 +29,46 @@ type WatchConfig struct {
 	Dir string
 	// Recursive takes the pictures of sub-folders too, but for hidden ones, processed/ and failed/.
 	Recursive bool
-	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change: a picture waits for its row for GiveUp at
-	// most, and goes to failed/ then. Empty: no table.
+	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change: a picture waits for its row for
+	// GiveUp at most, and goes to failed/ then. Empty: no table.
 	CSV string
-	// Poll is the time between two looks at Dir. A picture is taken one to two of them after it is whole. 0 means 200 ms.
+	// Poll is the time between two looks at Dir. A picture is taken one to two of them after it is whole. 0 means 200
+	// ms.
 	Poll time.Duration
 	// GiveUp is how long a file may stay incomplete since it last changed; then it goes to failed/. 0 means 30 s.
 	GiveUp time.Duration
-	// NoSerial leaves the serial empty where no table gives one; false means that a file's name without folder and ending is the
-	// serial.
+	// NoSerial leaves the serial empty where no table gives one; false means that a file's name without folder and
+	// ending is the serial.
 	NoSerial bool
-	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one goes to failed/. 0
-	// means 64 MiB.
+	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one goes to
+	// failed/. 0 means 64 MiB.
 	MaxBytes int64
 	// Levels maps samples of more than 8 bits to 8; a table may give each picture its own.
 	Levels formats.Levels
 }
 
-// Watch is a Source of the pictures that another program writes into a folder. Hidden names are left alone, so that a program may
-// write to one and rename it. What is not called a picture is left alone too, and named once in the log. A Watch never ends by itself.
+// Watch is a Source of the pictures that another program writes into a folder. Hidden names are left alone, so that a
+// program may write to one and rename it. What is not called a picture is left alone too, and named once in the log. A
+// Watch never ends by itself.
 //
 // A file is taken when it is whole: its size and time of change are those of the look before, and its bytes end as its
-// format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is Frame.CapturedAt,
-// and Frame.Age counts from the look that first saw it so.
+// format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is
+// Frame.CapturedAt, and Frame.Age counts from the look that first saw it so.
 //
-// A name that is written anew at every look, such as latest.jpg, is never at rest: of it the Watch takes what is there at a
-// look, each content once, and leaves the file in its place until the writer stops. The log says so once.
+// A name that is written anew at every look, such as latest.jpg, is never at rest: of it the Watch takes what is there
+// at a look, each content once, and leaves the file in its place until the writer stops. The log says so once.
 //
-// A file stays where it is until its shot is settled as recorded; then it moves to processed/. A file that does not become
-// whole, is too large or no picture moves to failed/ with a text beside it that says why, and is an ErrShot. A name that is
-// taken there already gets the file's time added. A shot settled as not recorded stays where it is, and this Watch does not offer it again.
+// A file stays where it is until its shot is settled as recorded; then it moves to processed/. A file that does not
+// become whole, is too large or no picture moves to failed/ with a text beside it that says why, and is an ErrShot. A
+// name that is taken there already gets the file's time added. A shot settled as not recorded stays where it is, and
+// this Watch does not offer it again.
 //
 // A folder that is away, as a network share may be, ends nothing: the log says when it goes and when it is back.
 //
-// So delivery is at least once: after a restart, what was not settled is found again, and a node sees it as a new frame, for a frame's key
-// holds the session of the camera client. A file that is written over with other bytes is a new picture; the settling of
-// the old one does not move it. Two Watches of one folder would both take each file: run one.
+// So delivery is at least once: after a restart, what was not settled is found again, and a node sees it as a new
+// frame, for a frame's key holds the session of the camera client. A file that is written over with other bytes is a
+// new picture; the settling of the old one does not move it. Two Watches of one folder would both take each file: run
+// one.
 type Watch struct {
 	cfg      WatchConfig
 	log      *slog.Logger
@@ -86,10 +90,11 @@ type Watch struct {
 
 // watched is a file of the folder.
 type watched struct {
-	info     fs.FileInfo
-	since    time.Time // by our clock: when it was first seen as info says
-	state    watchState
-	anew     int  // looks since it was last at rest that found another file under the name, or one that did not only grow
+	info  fs.FileInfo
+	since time.Time // by our clock: when it was first seen as info says
+	state watchState
+	// looks since it was last at rest that found another file under the name, or one that did not only grow
+	anew     int
 	restless bool // it was taken without being at rest
 	named    bool // the log says that it is left alone
 }
@@ -158,7 +163,8 @@ func (w *Watch) makeFolders() error {
 	return nil
 }
 
-// makeWritable makes a folder and proves it, so that a missing right is told at the start and not after the first frame.
+// makeWritable makes a folder and proves it, so that a missing right is told at the start and not after the first
+// frame.
 func makeWritable(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -195,8 +201,8 @@ func (w *Watch) Next(ctx context.Context) (Shot, error) {
 	}
 }
 
-// look compares the folder with the look before and lists what may be taken. A folder that cannot be read (a network share that
-// is away) ends nothing: its files wait there.
+// look compares the folder with the look before and lists what may be taken. A folder that cannot be read (a network
+// share that is away) ends nothing: its files wait there.
 func (w *Watch) look(now time.Time) {
 	w.lastLook = now
 	seen, err := w.list()

@@ -22,8 +22,8 @@ type sighting struct {
 	foreign string // why it is left alone; empty for a picture
 }
 
-// list lists the watched folder. Where processed/ is gone and there is no picture, the folder is not the one that was opened:
-// it is what lies under a share that is away.
+// list lists the watched folder. Where processed/ is gone and there is no picture, the folder is not the one that was
+// opened: it is what lies under a share that is away.
 func (w *Watch) list() ([]sighting, error) {
 	var seen []sighting
 	pictures := 0
@@ -76,8 +76,8 @@ func (w *Watch) list() ([]sighting, error) {
 // unfinished are endings that programs give a file until it is whole.
 var unfinished = []string{".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".writing", ".upload"}
 
-// nameForeign says once of each file that is left alone that it is. One with the ending of an unfinished file has GiveUp to be
-// renamed.
+// nameForeign says once of each file that is left alone that it is. One with the ending of an unfinished file has
+// GiveUp to be renamed.
 func (w *Watch) nameForeign(seen []sighting, now time.Time) {
 	why := map[string][]string{}
 	for _, s := range seen {

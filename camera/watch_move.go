@@ -28,8 +28,8 @@ func (w *Watch) giveUp(name string, f *watched, why error) error {
 	return &BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
 }
 
-// Settle moves a recorded shot's file to processed/. Where that fails, as with a share that is away, the log says so, and later
-// looks try again. One that is not recorded stays where it is, for the next start.
+// Settle moves a recorded shot's file to processed/. Where that fails, as with a share that is away, the log says so,
+// and later looks try again. One that is not recorded stays where it is, for the next start.
 func (w *Watch) Settle(shot Shot, recorded bool) error {
 	w.mu.Lock()
 	f, ok := w.flights[shot.mark]
@@ -50,8 +50,8 @@ func (w *Watch) Settle(shot Shot, recorded bool) error {
 	return nil
 }
 
-// tidy moves what is recorded and still in its place, such as after a share was away. A file that was always written anew is left
-// to its writer until that has stopped.
+// tidy moves what is recorded and still in its place, such as after a share was away. A file that was always written
+// anew is left to its writer until that has stopped.
 func (w *Watch) tidy(name string, f *watched, now time.Time) {
 	w.mu.Lock()
 	last := w.last[name]
@@ -119,8 +119,8 @@ func (w *Watch) move(sub string, f *flight) (string, error) {
 	return w.verify(to, f)
 }
 
-// verify looks at what was moved. A writer may have put a new picture under the name just before: nobody has seen that one yet, so it
-// goes back, under another name if its own is taken again.
+// verify looks at what was moved. A writer may have put a new picture under the name just before: nobody has seen that
+// one yet, so it goes back, under another name if its own is taken again.
 func (w *Watch) verify(to string, f *flight) (string, error) {
 	info, err := os.Lstat(to)
 	if err != nil || sameFile(f.info, info) {
@@ -134,7 +134,8 @@ func (w *Watch) verify(to string, f *flight) (string, error) {
 	return "", os.Rename(to, back)
 }
 
-// freeName finds a name in dir that neither a file nor the text beside one has: name itself, then with its time, then with a number too.
+// freeName finds a name in dir that neither a file nor the text beside one has: name itself, then with its time, then
+// with a number too.
 func freeName(dir, name string, at time.Time) (string, error) {
 	ending := filepath.Ext(name)
 	stem := strings.TrimSuffix(name, ending)

@@ -14,7 +14,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// take reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later looks see to it.
+// take reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later looks
+// see to it.
 func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err error) {
 	f := w.files[name]
 	late := now.Sub(f.since) >= w.cfg.GiveUp
@@ -99,7 +100,8 @@ func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
 	return w.marks
 }
 
-// again says whether a file holds the picture that was last taken under its name: then it stands for that shot from now on.
+// again says whether a file holds the picture that was last taken under its name: then it stands for that shot from now
+// on.
 func (w *Watch) again(name string, f *watched, data []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,8 +117,8 @@ var sumSeed = maphash.MakeSeed()
 
 func sumOf(data []byte) uint64 { return maphash.Bytes(sumSeed, data) }
 
-// stillFor is how long a file that is always written anew must have been the same for a copy of it to count: a writer that does
-// not empty the file first leaves a picture of two halves meanwhile.
+// stillFor is how long a file that is always written anew must have been the same for a copy of it to count: a writer
+// that does not empty the file first leaves a picture of two halves meanwhile.
 const stillFor = 10 * time.Millisecond
 
 // read reads the file that the look saw, or, of one that is never at rest, what is there now.
@@ -141,7 +143,8 @@ func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
 	return data, info, err
 }
 
-// errZeros says that a picture may still be filled: some programs give a file its size first, and its format has no end mark.
+// errZeros says that a picture may still be filled: some programs give a file its size first, and its format has no end
+// mark.
 var errZeros = errors.New("it ends in zeros")
 
 func endsInZeros(data []byte) bool {

@@ -51,17 +51,19 @@ type Catalog struct {
 
 	retiring  sync.WaitGroup // replaced revisions that linger
 	firstScan chan struct{}  // closed when the recipes of the start are known, or Run has ended
-	switching chan struct{}  // holds one while a revision or a version is brought into force, and for good when Run has ended
-	ending    chan struct{}  // closed when Run ends
+	// holds one while a revision or a version is brought into force, and for good when Run has ended
+	switching chan struct{}
+	ending    chan struct{} // closed when Run ends
 	sizes     sizes
 
-	mu            sync.RWMutex
-	changed       chan struct{}       // closed, and replaced, when a binding changes
-	active        map[string]*binding // a binding is never changed, but replaced
-	restoreErrors map[string]error    // why a recipe that the store knows could not be restored; under "" why none could
-	scanned       bool                // the directory was looked at once
-	startupDone   bool                // each recipe of the start is in force, or cannot be
-	unreadable    error               // why it cannot be looked at now
+	mu      sync.RWMutex
+	changed chan struct{}       // closed, and replaced, when a binding changes
+	active  map[string]*binding // a binding is never changed, but replaced
+	// why a recipe that the store knows could not be restored; under "" why none could
+	restoreErrors map[string]error
+	scanned       bool  // the directory was looked at once
+	startupDone   bool  // each recipe of the start is in force, or cannot be
+	unreadable    error // why it cannot be looked at now
 }
 
 // binding is a recipe revision with the model version that judges for it, or the reason why none does.

@@ -11,13 +11,14 @@ import (
 
 // Config says who this node is, where it gossips and whom it looks for.
 type Config struct {
-	Name      string        // node.name; required
-	ID        string        // ULID of this start; required. Of two starts of one node the one with the higher ID counts
-	Store     string        // ID of its store; required
-	Database  string        // ID of the shared database; empty: not known
-	Version   string        // of the program
-	Listen    string        // host:port for gossip, UDP and TCP; port 0 takes a free one
-	Advertise string        // host or host:port under which others reach this node; empty: what Listen says, or the machine's private address
+	Name     string // node.name; required
+	ID       string // ULID of this start; required. Of two starts of one node the one with the higher ID counts
+	Store    string // ID of its store; required
+	Database string // ID of the shared database; empty: not known
+	Version  string // of the program
+	Listen   string // host:port for gossip, UDP and TCP; port 0 takes a free one
+	// host or host:port under which others reach this node; empty: what Listen says, or the machine's private address
+	Advertise string
 	Label     string        // name of the cluster: nodes of another one are not listened to
 	Keys      [][]byte      // from ParseKeys; the first one encrypts, each of them decrypts. None: plain text
 	Join      []string      // host:port of other nodes' Listen; this node's own may be among them

@@ -7,15 +7,16 @@ import (
 
 // Member is another node, as gossip knows it.
 type Member struct {
-	Name     string    // node.name, the same after a restart
-	ID       string    // ULID of this start: two Members with one ID are the same process
-	Store    string    // ID of its store: two starts of one node have the same
-	GRPC     string    // host:port for peers and cameras
-	HTTP     string    // host:port for people and their browsers
-	Version  string    // of its program
-	Protocol int       // see inspection.Protocol
-	Database string    // ID of its shared database; empty: not known
-	Verified bool      // the server at GRPC proved that it is this node. Everything else here is only what gossip claims
+	Name     string // node.name, the same after a restart
+	ID       string // ULID of this start: two Members with one ID are the same process
+	Store    string // ID of its store: two starts of one node have the same
+	GRPC     string // host:port for peers and cameras
+	HTTP     string // host:port for people and their browsers
+	Version  string // of its program
+	Protocol int    // see inspection.Protocol
+	Database string // ID of its shared database; empty: not known
+	// the server at GRPC proved that it is this node. Everything else here is only what gossip claims
+	Verified bool
 	Draining bool      // it is about to stop: it answers what it has, and wants nothing new
 	Ready    Ready     // which frames it can judge
 	Load     Load      // what it said of itself last, about once a second; zero before the first time

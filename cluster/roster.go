@@ -16,10 +16,11 @@ type roster struct {
 
 	list atomic.Pointer[[]Member] // what Members returns; never changed, but replaced
 
-	mu      sync.Mutex
-	alive   map[string]*rosterEntry // by ID, as gossip says: a start that was replaced among them, until it is found dead
-	seqs    map[string]uint32       // number of the last load message, by ID
-	changed chan struct{}           // closed, and replaced, at a change that is more than load
+	mu sync.Mutex
+	// by ID, as gossip says: a start that was replaced among them, until it is found dead
+	alive   map[string]*rosterEntry
+	seqs    map[string]uint32 // number of the last load message, by ID
+	changed chan struct{}     // closed, and replaced, at a change that is more than load
 }
 
 // rosterEntry is a node that is alive, and where it gossips.

@@ -22,7 +22,8 @@ func (t Transport) Connect(to Member) (*grpc.ClientConn, error) {
 		secure = append(secure, grpc.WithTransportCredentials(t(to)))
 	}
 	return proto.Connect(to.GRPC, append(append(proto.DialOptions(), secure...),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}), // ends calls to a node that hangs
+		// ends calls to a node that hangs
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second}, MinConnectTimeout: 2 * time.Second}),
 	)...)
 }

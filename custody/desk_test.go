@@ -456,8 +456,10 @@ func TestOverload(t *testing.T) {
 		var wg sync.WaitGroup
 		want := []answer{
 			{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
-			{inspection.Review, inspection.SourceFallback, inspection.ReasonOverloaded, true, false},  // no place: not judged
-			{inspection.Review, inspection.SourceFallback, inspection.ReasonOverloaded, false, false}, // not even recorded
+			// no place: not judged
+			{inspection.Review, inspection.SourceFallback, inspection.ReasonOverloaded, true, false},
+			// not even recorded
+			{inspection.Review, inspection.SourceFallback, inspection.ReasonOverloaded, false, false},
 		}
 		for i := range want {
 			wg.Go(func() { check(t, "frame", b.inspect(t, newJob(uint64(i+1), "a")), want[i]) })

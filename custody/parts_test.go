@@ -77,7 +77,8 @@ func TestReserve(t *testing.T) {
 	for _, i := range order {
 		r.add(time.Duration(i+1) * time.Millisecond)
 	}
-	if often, nearly := r.p70(), r.p99(); often != 359*time.Millisecond || nearly != 507*time.Millisecond { // ceil(0.7 * 512) and of 0.99
+	// ceil(0.7 * 512) and of 0.99
+	if often, nearly := r.p70(), r.p99(); often != 359*time.Millisecond || nearly != 507*time.Millisecond {
 		t.Errorf("of 1..512 ms: %v and %v, want 359ms and 507ms", often, nearly)
 	}
 	for range 512 {

@@ -125,9 +125,9 @@ func (s *storm) deliver(t *testing.T, b *bench, job inspection.Job, patience tim
 	return a, true
 }
 
-// TestAnswersInAnyWeather: whatever engine, store and callers do, every delivery has one answer by its deadline, PASS never
-// leaves unrecorded or unjudged, and once the store works and cameras have sent again what was not recorded, each frame has
-// one primary judgement and an effective verdict no milder than anything the line was told.
+// TestAnswersInAnyWeather: whatever engine, store and callers do, every delivery has one answer by its deadline, PASS
+// never leaves unrecorded or unjudged, and once the store works and cameras have sent again what was not recorded, each
+// frame has one primary judgement and an effective verdict no milder than anything the line was told.
 func TestAnswersInAnyWeather(t *testing.T) {
 	seeds := uint64(150)
 	if testing.Short() {

@@ -51,7 +51,8 @@ func takes(ms map[uint64]int) *scripted {
 	}}
 }
 
-// spaced sends frames 1 to n at once, each with its budget or a long one, waits for their answers and returns the commits.
+// spaced sends frames 1 to n at once, each with its budget or a long one, waits for their answers and returns the
+// commits.
 func spaced(t *testing.T, ms map[uint64]int, budget map[uint64]time.Duration, change func(*Config)) (commits []landed) {
 	t.Helper()
 	var seen func() []landed
@@ -148,8 +149,8 @@ func TestCloseEndsTheWaitForCompany(t *testing.T) {
 	})
 }
 
-// TestTheReserveIsOfWritesThatDoNotWait: that writes which have time are put off must not leave those which have none with
-// less time to be judged in.
+// TestTheReserveIsOfWritesThatDoNotWait: that writes which have time are put off must not leave those which have none
+// with less time to be judged in.
 func TestTheReserveIsOfWritesThatDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg, s := Default(), newMemStore()

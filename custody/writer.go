@@ -154,7 +154,8 @@ func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
 	defer func() {
 		timer.Stop()
 		for _, wr := range batch {
-			wr.delayed += min(wait, time.Since(from)) // a timer that rings late is the machine's doing, and will be late again
+			// a timer that rings late is the machine's doing, and will be late again
+			wr.delayed += min(wait, time.Since(from))
 		}
 	}()
 	select {

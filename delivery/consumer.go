@@ -37,7 +37,8 @@ type consumer struct {
 	differsAt string    // the lease holder, if its settings are not this node's
 }
 
-// goBack sends again what came after a cursor. It never goes forward: what the consumer has still to hear of is not skipped.
+// goBack sends again what came after a cursor. It never goes forward: what the consumer has still to hear of is not
+// skipped.
 func (c *consumer) goBack(ctx context.Context, cursor uint64) error {
 	c.mu.Lock()
 	cursor = min(cursor, c.at.Cursor)

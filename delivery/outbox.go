@@ -40,7 +40,8 @@ type Outbox struct {
 	consumers []*consumer
 }
 
-// New validates the webhooks and returns an outbox that is ready to Run. Who is new hears of what is recorded after New.
+// New validates the webhooks and returns an outbox that is ready to Run. Who is new hears of what is recorded after
+// New.
 func New(ctx context.Context, webhooks []Webhook, st Store, log *slog.Logger, reg prometheus.Registerer) (*Outbox, error) {
 	o := &Outbox{store: st, log: log}
 	seen := map[string]bool{}
@@ -130,7 +131,8 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []Delivery, err error) {
 	return all, nil
 }
 
-// Replay sends a consumer again what had a frame at a time or later, also when the node stops before. ErrNotFound where nobody has the name.
+// Replay sends a consumer again what had a frame at a time or later, also when the node stops before. ErrNotFound where
+// nobody has the name.
 func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error {
 	for _, c := range o.consumers {
 		if c.Name != name {

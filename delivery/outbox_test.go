@@ -144,7 +144,8 @@ func until(t *testing.T, o *delivery.Outbox, is func(d delivery.Delivery) bool) 
 	return delivery.Delivery{}
 }
 
-// heard waits until the outbox knows that all was taken: what the receiver has and the outbox knows not is sent again after a restart.
+// heard waits until the outbox knows that all was taken: what the receiver has and the outbox knows not is sent again
+// after a restart.
 func heard(t *testing.T, o *delivery.Outbox) {
 	t.Helper()
 	until(t, o, func(d delivery.Delivery) bool { return d.Behind == 0 })
@@ -200,7 +201,8 @@ func TestAReplaySkipsNothingAndOutlivesTheNode(t *testing.T) {
 	heard(t, o)
 	m.set(func(string) int { return http.StatusServiceUnavailable })
 	record(t, s, "B", inspection.Pass)
-	if err := o.Replay(t.Context(), "mes", time.Now().Add(time.Hour)); err != nil { // as late as that there is nothing to send again
+	// as late as that there is nothing to send again
+	if err := o.Replay(t.Context(), "mes", time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	stop()

@@ -26,8 +26,8 @@ func (c *consumer) current(ctx context.Context, id inspection.ResultID) (p inspe
 	return p, p.ID != id || len(p.Views) == 0 || filtered, nil
 }
 
-// retrySetAside goes round the parts that are set aside until ctx ends. It runs beside the delivery of new parts, which a
-// request that hangs would hold up.
+// retrySetAside goes round the parts that are set aside until ctx ends. It runs beside the delivery of new parts, which
+// a request that hangs would hold up.
 func (c *consumer) retrySetAside(ctx context.Context) {
 	var after inspection.ResultID
 	for ctx.Err() == nil {

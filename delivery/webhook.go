@@ -74,7 +74,8 @@ func (w *Webhook) backoff(failures int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// newTransport connects directly: a proxy of the environment leads out of the plant. A bare transport follows no redirect.
+// newTransport connects directly: a proxy of the environment leads out of the plant. A bare transport follows no
+// redirect.
 func (w *Webhook) newTransport() *http.Transport {
 	return &http.Transport{
 		DialContext: (&net.Dialer{Timeout: answerIn}).DialContext, TLSHandshakeTimeout: answerIn,
@@ -82,8 +83,8 @@ func (w *Webhook) newTransport() *http.Transport {
 	}
 }
 
-// post sends one part. Viewers see its error, so that holds neither the address's path nor text of the receiver, which may
-// repeat the path.
+// post sends one part. Viewers see its error, so that holds neither the address's path nor text of the receiver, which
+// may repeat the path.
 func (c *consumer) post(ctx context.Context, p inspection.Part) error {
 	body, err := proto.PartJSON(p)
 	if err != nil {

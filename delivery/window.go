@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// windowSize is how many undelivered parts end the reading of further ones. It bounds the load on a receiver that fails.
+	// windowSize is how many undelivered parts end the reading of further ones. It bounds the load on a receiver that
+	// fails.
 	windowSize = 2 * page
 	// minFailures is how often a part fails at least before it is set aside.
 	minFailures = 3
@@ -31,8 +32,9 @@ type message struct {
 
 // window holds the parts that were read and are neither delivered nor set aside, in the order of their events.
 //
-// No status code tells a fault of the receiver from one of the message: a wrong secret gives 400, an unknown serial 500.
-// So reading goes on past a part that fails. It is set aside only if it fails, another one is taken, and it fails again.
+// No status code tells a fault of the receiver from one of the message: a wrong secret gives 400, an unknown serial
+// 500. So reading goes on past a part that fails. It is set aside only if it fails, another one is taken, and it fails
+// again.
 type window struct {
 	*consumer
 	messages []*message
@@ -81,8 +83,8 @@ func (w *window) fill(ctx context.Context, wait time.Duration) error {
 	return nil
 }
 
-// probe sends the newest part out of turn. A full window may be one lot that the receiver does not know, and must not hold
-// the next lot. The part is sent again in its turn.
+// probe sends the newest part out of turn. A full window may be one lot that the receiver does not know, and must not
+// hold the next lot. The part is sent again in its turn.
 func (w *window) probe(ctx context.Context) error {
 	if time.Now().Before(w.probeAt) {
 		return nil

@@ -73,7 +73,8 @@ func read(t *testing.T, file string) string {
 	return string(b)
 }
 
-// guides returns every Markdown file of the project, relative to it. What is generated, downloaded or hidden is left out.
+// guides returns every Markdown file of the project, relative to it. What is generated, downloaded or hidden is left
+// out.
 func guides(t *testing.T) []string {
 	t.Helper()
 	var out []string

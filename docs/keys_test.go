@@ -60,8 +60,8 @@ func TestEveryRecipeKeyIsDescribed(t *testing.T) {
 // probe is a key that no mapping of a recipe has, and far from all that they have.
 const probe = "qqqqqqqqqqqqqqqqqqqqqqqq"
 
-// recipeKeys asks the parser which keys the mapping has that wrap puts a text into, and the mappings below it. prefix is
-// how the guide writes the mapping, with its dot.
+// recipeKeys asks the parser which keys the mapping has that wrap puts a text into, and the mappings below it. prefix
+// is how the guide writes the mapping, with its dot.
 func recipeKeys(t *testing.T, prefix string, wrap func(inner string) string) []string {
 	t.Helper()
 	var out []string

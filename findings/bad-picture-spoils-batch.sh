@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # version:  mosec 0.9.8, LitServe 0.2.19
-# expected: a picture that cannot be decoded is refused alone: each is decoded by a call of its own, before the batch is judged
-# seen:     the good pictures that are in the batch with it are refused too, in the same words: 422, "bad picture"
-# follows:  a client drops good pictures instead of sending them again. Raise nothing there: return None, and answer for it at the end.
+# expected: a picture that cannot be decoded is refused alone: each is decoded by a call of its own, before the batch is
+# judged seen:     the good pictures that are in the batch with it are refused too, in the same words: 422, "bad
+# picture" follows:  a client drops good pictures instead of sending them again. Raise nothing there: return None, and
+# answer for it at the end.
 set -euo pipefail
 dir=$(mktemp -d); pids=(); trap 'kill -- "${pids[@]/#/-}" 2>/dev/null || true; wait; rm -rf "$dir"' EXIT; cd "$dir"
 

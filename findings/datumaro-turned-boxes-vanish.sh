@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # version:  datumaro 1.13.12
-# expected: defects that were marked in CVAT by a turned box and by an ellipse are still there after a conversion to COCO
-# seen:     both are gone, without a word: the picture has no defect. A plain box and a polygon stay
-# follows:  bad parts are taught, and counted, as good ones. Mark defects by polygons, and compare the numbers of annotations.
+# expected: defects that were marked in CVAT by a turned box and by an ellipse are still there after a conversion to
+# COCO seen:     both are gone, without a word: the picture has no defect. A plain box and a polygon stay follows:  bad
+# parts are taught, and counted, as good ones. Mark defects by polygons, and compare the numbers of annotations.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # version:  LitServe 0.2.19
-# expected: a server that was stopped by SIGTERM, and has ended, answers no more; the one that is started in its place does
-# seen:     the old model goes on judging: its workers live on, and keep the port, so that the new server cannot start
-# follows:  results of a model that was taken out. Stop the whole process group or container, and ask which model answers.
+# expected: a server that was stopped by SIGTERM, and has ended, answers no more; the one that is started in its place
+# does seen:     the old model goes on judging: its workers live on, and keep the port, so that the new server cannot
+# start follows:  results of a model that was taken out. Stop the whole process group or container, and ask which model
+# answers.
 set -euo pipefail
 dir=$(mktemp -d); group=; trap '[ -z "$group" ] || kill -- "-$group" 2>/dev/null || true; rm -rf "$dir"' EXIT; cd "$dir"
 

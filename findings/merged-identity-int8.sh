@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # version:  onnxruntime 1.24.3
-# expected: a network whose identity branches were merged into its convolutions (RepVGG) bears int8 as before: it computes the same
-# seen:     five times the error, though each channel has its own scale: the identity's 1 sets it, and leaves few steps to what was learned
-# follows:  the quick model finds less than the tested one. Quantise with the branches apart.
+# expected: a network whose identity branches were merged into its convolutions (RepVGG) bears int8 as before: it
+# computes the same seen:     five times the error, though each channel has its own scale: the identity's 1 sets it, and
+# leaves few steps to what was learned follows:  the quick model finds less than the tested one. Quantise with the
+# branches apart.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -15,8 +15,8 @@ import (
 
 // BatcherConfig bounds a Batcher.
 type BatcherConfig struct {
-	// Workers is the number of native threads that decode or infer at the same time; at least 1. A worker brings a sample
-	// all the way, so this is the one bound on runnable native threads.
+	// Workers is the number of native threads that decode or infer at the same time; at least 1. A worker brings a
+	// sample all the way, so this is the one bound on runnable native threads.
 	Workers int
 	// Queue is how many samples of each class may wait; at least 1.
 	Queue int
@@ -29,9 +29,11 @@ type BatcherConfig struct {
 // Task is one sample's way through a worker. The batcher calls Fill, then Read, each at most once and never at the same
 // time, and Release exactly once, after which it does not touch the task any more.
 type Task interface {
-	// Fill writes the sample into slots, its place in each of the batch's inputs. worker numbers the calling worker from 0.
+	// Fill writes the sample into slots, its place in each of the batch's inputs. worker numbers the calling worker
+	// from 0.
 	Fill(worker int, slots [][]byte) error
-	// Read takes the sample's answer out of the outputs, where it is the sample numbered at. The run took from start to end.
+	// Read takes the sample's answer out of the outputs, where it is the sample numbered at. The run took from start to
+	// end.
 	Read(outs []decode.Output, at int, start, end time.Time) error
 	// Release gives back what the task holds.
 	Release()
@@ -51,8 +53,8 @@ type Order struct {
 }
 
 // Batcher queues samples, forms batches of those that share a session, and gives every caller its own answer. What runs
-// next is schedule.Queue's to say. A sample whose context ended, or that can no longer be in time, is not begun; one that
-// has begun is finished.
+// next is schedule.Queue's to say. A sample whose context ended, or that can no longer be in time, is not begun; one
+// that has begun is finished.
 type Batcher struct {
 	config  BatcherConfig
 	log     *slog.Logger
@@ -98,10 +100,10 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 	return b, nil
 }
 
-// Do runs task on session and returns when its answer is there, or with an error: inspection.ErrOverloaded at once where
-// the queue is full, inspection.ErrDeadline as soon as it cannot be in time any more, ctx's error, inspection.ErrClosed, or
-// what Fill, the run or Read said. Only after a nil error may the caller look at the task: after any other a worker may
-// still be at it.
+// Do runs task on session and returns when its answer is there, or with an error: inspection.ErrOverloaded at once
+// where the queue is full, inspection.ErrDeadline as soon as it cannot be in time any more, ctx's error,
+// inspection.ErrClosed, or what Fill, the run or Read said. Only after a nil error may the caller look at the task:
+// after any other a worker may still be at it.
 func (b *Batcher) Do(ctx context.Context, session Session, order Order, task Task) error {
 	it := &item{ctx: ctx, session: session, task: task, order: order, since: time.Now(), reply: make(chan error, 1)}
 	it.waits = order.sample(session, it.since)
@@ -233,8 +235,8 @@ func (b *Batcher) push(it *item) (last time.Time, err error) {
 	return last, nil
 }
 
-// shapeOf guesses at a session of which nothing was measured yet. On a CPU a batch gains little (measured, 22.7 ms a frame
-// in a batch of 1, 23.1 in one of 4) and every member waits for all; elsewhere most of a small batch is overhead.
+// shapeOf guesses at a session of which nothing was measured yet. On a CPU a batch gains little (measured, 22.7 ms a
+// frame in a batch of 1, 23.1 in one of 4) and every member waits for all; elsewhere most of a small batch is overhead.
 func shapeOf(s Session) schedule.Curve {
 	if s.Device() == CPU {
 		return schedule.Proportional(s.BatchSizes())
@@ -278,8 +280,8 @@ func (b *Batcher) withdraw(it *item) bool {
 	return true
 }
 
-// expire takes an item that is too late out of the queue and returns what its caller is told. Without an error it returns
-// when to ask again: run times may have changed since the last time; zero where a worker has it.
+// expire takes an item that is too late out of the queue and returns what its caller is told. Without an error it
+// returns when to ask again: run times may have changed since the last time; zero where a worker has it.
 func (b *Batcher) expire(it *item, now time.Time) (again time.Time, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -293,8 +295,8 @@ func (b *Batcher) expire(it *item, now time.Time) (again time.Time, err error) {
 	return again, nil
 }
 
-// pick takes a worker's next batch out of the queue. Where there is one but it may still grow, it returns how long to wait;
-// a duration of 0 and no batch mean that nothing is queued. Those that were dropped are the worker's to answer.
+// pick takes a worker's next batch out of the queue. Where there is one but it may still grow, it returns how long to
+// wait; a duration of 0 and no batch mean that nothing is queued. Those that were dropped are the worker's to answer.
 func (b *Batcher) pick(worker int, now time.Time) (batch, dropped []*item, wait time.Duration) {
 	b.mu.Lock()
 	d := b.queue.Next(worker, now)
@@ -371,8 +373,8 @@ func (b *Batcher) observe(items []*item, size int, wide bool, took time.Duration
 	}
 }
 
-// Close refuses new samples, answers those that wait, as far as they are still in time, and returns when the workers are
-// done. It may be called twice.
+// Close refuses new samples, answers those that wait, as far as they are still in time, and returns when the workers
+// are done. It may be called twice.
 func (b *Batcher) Close() {
 	b.mu.Lock()
 	if !b.closed {

@@ -33,8 +33,8 @@ func exported(t *testing.T, graph, manifest string) *models.Repository {
 	return repo
 }
 
-// A graph without batches, and with another number of detections for each picture, judges frames side by side, each with its own
-// answer; the engine says that batches cannot be had, and is heard.
+// A graph without batches, and with another number of detections for each picture, judges frames side by side, each
+// with its own answer; the engine says that batches cannot be had, and is heard.
 func TestAGraphWithoutBatchesJudgesFramesSideBySide(t *testing.T) {
 	repo := exported(t, "found", `task: detect
 inputs: [{name: image, layout: NCHW, width: 4, height: 4, color: gray, resize: none, scale: 0.00392156862745098}]

@@ -15,7 +15,8 @@ import (
 type bench struct {
 	batcher *Batcher
 	graphs  map[string]Session // by variant
-	// picture fills every batch, because what a graph costs may depend on what it sees; empty: what the tensors happen to hold.
+	// picture fills every batch, because what a graph costs may depend on what it sees; empty: what the tensors happen
+	// to hold.
 	picture []goldenTensor
 }
 

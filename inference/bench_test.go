@@ -92,8 +92,8 @@ func BenchmarkEngine(b *testing.B) {
 	}
 }
 
-// concurrently runs do b.N times from so many goroutines, each time for so many frames, and reports frames per second and
-// what a frame costs in processor time, which is the steadier figure on a busy machine.
+// concurrently runs do b.N times from so many goroutines, each time for so many frames, and reports frames per second
+// and what a frame costs in processor time, which is the steadier figure on a busy machine.
 func concurrently(b *testing.B, callers, frames int, do func(i int)) {
 	before := processorTime(b)
 	b.ResetTimer()

@@ -10,9 +10,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Background runs f on a worker as work of the lowest class, or with wide by a worker that then has all threads: a frame
-// that comes meanwhile waits for this one f at most. It returns what f said when f has ended, plan.ErrBusy where wide is
-// asked for and others work or wait, or what Do says where f was never begun.
+// Background runs f on a worker as work of the lowest class, or with wide by a worker that then has all threads: a
+// frame that comes meanwhile waits for this one f at most. It returns what f said when f has ended, plan.ErrBusy where
+// wide is asked for and others work or wait, or what Do says where f was never begun.
 func (b *Batcher) Background(ctx context.Context, wide bool, f func() error) error {
 	c := &chore{batcher: b, wide: wide, work: f, done: make(chan struct{})}
 	err := b.Do(ctx, chores{}, Order{Class: inspection.ClassBackground}, c)

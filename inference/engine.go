@@ -21,7 +21,8 @@ import (
 
 // Config says how this node judges.
 type Config struct {
-	Threads       int            // native threads that decode or infer at the same time; 0: one for each that Go runs on
+	// native threads that decode or infer at the same time; 0: one for each that Go runs on
+	Threads       int
 	Queue         int            // frames of each class that may wait for a thread; 0: 1024
 	MaxBatchDelay time.Duration  // how long a batch may wait to be filled; 0: never, a batch is what is queued
 	Image         imaging.Limits // what a picture may ask for; zero fields: imaging.DefaultLimits
@@ -38,8 +39,8 @@ func (c Config) orDefault() Config {
 	return c
 }
 
-// Engine judges frames on this node. It serves the (recipe, model) pairs that Prepare made ready; each stays until it was
-// released as often as it was prepared and its last frame is done, so that a switch is a matter of pointers.
+// Engine judges frames on this node. It serves the (recipe, model) pairs that Prepare made ready; each stays until it
+// was released as often as it was prepared and its last frame is done, so that a switch is a matter of pointers.
 type Engine struct {
 	node    string
 	runtime Runtime

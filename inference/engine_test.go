@@ -333,8 +333,8 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 	}
 }
 
-// Frames of many callers, some of which leave, some broken: each gets the verdict of its own picture, and every reference
-// to a frame's bytes is given back.
+// Frames of many callers, some of which leave, some broken: each gets the verdict of its own picture, and every
+// reference to a frame's bytes is given back.
 func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
 	e := newEngine(t, newORT(t), shippedModels(t))
 	r := pairRecipe(t)

@@ -16,8 +16,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// foretell asks for a forecast before each arrival of a trace and returns by how much each was wrong, either way, ascending.
-// What was not judged is left out.
+// foretell asks for a forecast before each arrival of a trace and returns by how much each was wrong, either way,
+// ascending. What was not judged is left out.
 func foretell(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

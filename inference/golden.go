@@ -25,10 +25,10 @@ type GoldenInput struct {
 	Image, Reference []byte // PNG or JPEG
 }
 
-// checkGolden asks an opened model about the pictures of its golden set, in every way in which it runs here: each picture in
-// the smallest batch, and, if full, the largest batch full of them, by one thread and, where it does that, by all. Each run is a chore that waits for its turn.
-// The error is a wrongAnswers that says by how much each answer is off, or wraps inspection.ErrInvalid for a set that
-// cannot be read.
+// checkGolden asks an opened model about the pictures of its golden set, in every way in which it runs here: each
+// picture in the smallest batch, and, if full, the largest batch full of them, by one thread and, where it does that,
+// by all. Each run is a chore that waits for its turn. The error is a wrongAnswers that says by how much each answer is
+// off, or wraps inspection.ErrInvalid for a set that cannot be read.
 func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loaded, full bool) error {
 	set := m.Manifest.Golden
 	if len(set.Pictures) == 0 {
@@ -185,8 +185,8 @@ func fillGolden(batch Batch, size int, pictures []goldenTensor, from int) {
 	}
 }
 
-// goldenRun runs one batch full of the pictures from the one numbered from on, over again where there are fewer, by one thread
-// and, where the session has such runs, by all. see gets each answer.
+// goldenRun runs one batch full of the pictures from the one numbered from on, over again where there are fewer, by one
+// thread and, where the session has such runs, by all. see gets each answer.
 func (e *Engine) goldenRun(ctx context.Context, l *loaded, pictures []goldenTensor, size, from int, see func(picture int, a decode.Answer)) error {
 	batch, err := l.session.Lease(size)
 	if err != nil {
@@ -307,7 +307,8 @@ func (x expectation) compare(set models.Golden, a decode.Answer) []string {
 		}
 	}
 	for i, c := range a.Candidates {
-		if !taken[i] && c.Score >= set.ReportAt+set.Tolerance.Score { // below, the tolerance alone may have lifted it over report_at
+		// below, the tolerance alone may have lifted it over report_at
+		if !taken[i] && c.Score >= set.ReportAt+set.Tolerance.Score {
 			say("%s at %s score %.3f is not expected", c.Class, boxText(sides(c.Box)), c.Score)
 		}
 	}
@@ -337,8 +338,8 @@ func byScore(all []models.GoldenCandidate) []int {
 	return order
 }
 
-// nearestCandidate returns the candidate of a class whose box is nearest, and by how many px its worst side is off; -1 where
-// there is none.
+// nearestCandidate returns the candidate of a class whose box is nearest, and by how many px its worst side is off; -1
+// where there is none.
 func nearestCandidate(want models.GoldenCandidate, all []inspection.Candidate, taken []bool) (at int, far float64) {
 	at, far = -1, math.Inf(1)
 	for i, c := range all {
@@ -408,16 +409,17 @@ func compareHeatmap(x expectation, tolerance float64, got *decode.Map) string {
 	return ""
 }
 
-// GoldenPicture is what a model says of a picture, as a manifest's golden set states it; the files are named by the caller.
+// GoldenPicture is what a model says of a picture, as a manifest's golden set states it; the files are named by the
+// caller.
 type GoldenPicture struct {
 	Expect    []models.GoldenCandidate
 	Heatmap   []byte // an 8-bit grey PNG; nil where the model gives none
 	Low, High float64
 }
 
-// RecordGolden returns what a model says of pictures on this device now, as its first graph runs by one thread: candidates from
-// reportAt on (0: as a golden set without one). It loads the model beside others and checks no golden set. Errors wrap
-// inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable or ErrClosed.
+// RecordGolden returns what a model says of pictures on this device now, as its first graph runs by one thread:
+// candidates from reportAt on (0: as a golden set without one). It loads the model beside others and checks no golden
+// set. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable or ErrClosed.
 func (e *Engine) RecordGolden(ctx context.Context, name, version string, reportAt float64, inputs []GoldenInput) ([]GoldenPicture, error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {

@@ -142,7 +142,8 @@ golden:
 	return repo
 }
 
-// A version that gives other answers in any of the ways in which it would run does not become ready, and says by how much.
+// A version that gives other answers in any of the ways in which it would run does not become ready, and says by how
+// much.
 func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 	r := &inspection.Recipe{
 		Name: "r", Digest: "d", Model: inspection.ModelSelector{Name: "oracle"}, ReportAt: 0.1, Fallback: inspection.Fail,

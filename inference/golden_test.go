@@ -18,7 +18,8 @@ func TestAnAnswerIsHeldAgainstTheExpectedOne(t *testing.T) {
 	set := models.Golden{ReportAt: 0.3, Tolerance: models.Tolerance{Score: 0.02, BoxPx: 2, MaskIoU: 0.9, Heatmap: 0.02}}
 	x := expectation{GoldenPicture: models.GoldenPicture{Image: "golden/a.png", Expect: []models.GoldenCandidate{
 		{Class: "open", Score: 0.97, Box: []float64{10, 10, 20, 20}},
-		{Class: "open", Score: 0.60, Box: []float64{12, 10, 22, 20}}, // beside the first: the surer one takes the nearer match
+		// beside the first: the surer one takes the nearer match
+		{Class: "open", Score: 0.60, Box: []float64{12, 10, 22, 20}},
 		{Class: "spur", Score: 0.31, Box: []float64{100, 100, 120, 120}},
 	}}}
 	right := []inspection.Candidate{candidate("open", 0.97, 10, 10, 20, 20), candidate("open", 0.60, 12, 10, 22, 20), candidate("spur", 0.31, 100, 100, 120, 120)}

@@ -137,8 +137,9 @@ func (s scenario) trace() []st.Arrival {
 	return trace
 }
 
-// The same batcher that a node runs is held against the usual ways of serving, each with the batch limit that suits it best
-// on this very trace, and against what nothing can exceed. Time is virtual: the figures do not depend on the machine.
+// The same batcher that a node runs is held against the usual ways of serving, each with the batch limit that suits it
+// best on this very trace, and against what nothing can exceed. Time is virtual: the figures do not depend on the
+// machine.
 func TestGoodputUnderDeadlines(t *testing.T) {
 	var simulated time.Duration
 	for _, s := range scenarios() {
@@ -227,8 +228,8 @@ func (v vary) Run() ([]decode.Output, error) {
 	return nil, nil
 }
 
-// Where it cannot be foretold what a run takes, who has little time must still be tried while others can wait, and must not be the
-// first to be given up when somebody must be.
+// Where it cannot be foretold what a run takes, who has little time must still be tried while others can wait, and must
+// not be the first to be given up when somebody must be.
 func TestGoodputWhereRunsVary(t *testing.T) {
 	d := st.Device{Name: "varying", Executors: 2, Sizes: []int{1}, Takes: func(size int) time.Duration { return slower * 118 * ms / 10 * time.Duration(size) }}
 	curve := schedule.Curve{{Size: 1, Expected: d.Takes(1), P99: d.Takes(1) * 3 / 2}}

@@ -16,8 +16,8 @@ import (
 	"github.com/assay-vision/assay/inference"
 )
 
-// BenchmarkIdleMode compares a model that runs as planned with one that was not measured, in one run: p50 of frames that
-// come one by one is what the idle mode is for, and frames/s of many callers is what it must not cost.
+// BenchmarkIdleMode compares a model that runs as planned with one that was not measured, in one run: p50 of frames
+// that come one by one is what the idle mode is for, and frames/s of many callers is what it must not cost.
 func BenchmarkIdleMode(b *testing.B) {
 	rt, repo := newORT(b), shippedModels(b)
 	frame := asJPEG(b, board(true))

@@ -62,8 +62,8 @@ func (e *Engine) enter(r *inspection.Recipe, m inspection.ModelRef) (*instance, 
 	return in, nil
 }
 
-// Prepared returns the recipe and the model that are ready here under two digests, however another node numbers them. The
-// error wraps inspection.ErrNotReady.
+// Prepared returns the recipe and the model that are ready here under two digests, however another node numbers them.
+// The error wraps inspection.ErrNotReady.
 func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.ModelRef, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

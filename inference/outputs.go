@@ -12,8 +12,8 @@ import (
 )
 
 // Outputs runs a model on one picture after another, by one thread, and hands see what the graph gave, good until see
-// returns. The engine judges; this is for those who make models. images[i] is named names[i] in errors, which wrap inspection.ErrImage where a
-// picture cannot be read.
+// returns. The engine judges; this is for those who make models. images[i] is named names[i] in errors, which wrap
+// inspection.ErrImage where a picture cannot be read.
 func Outputs(ctx context.Context, rt Runtime, m *models.Model, names []string, images []inspection.Image, see func(i int, outs []decode.Output) error) (err error) {
 	specs, err := specsOf(m.Manifest)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 
 // Planning says how models are measured, see package plan.
 type Planning struct {
-	// Measure is how long a model without a plan may be measured when it is loaded. 0: it is not measured; its first graph
-	// runs, by one thread a frame.
+	// Measure is how long a model without a plan may be measured when it is loaded. 0: it is not measured; its first
+	// graph runs, by one thread a frame.
 	Measure time.Duration
 	// Dir is where plans are kept. Empty: nowhere.
 	Dir string
@@ -30,9 +30,9 @@ type Planning struct {
 // busy for good must still be able to bring a new model into force.
 const warmPatience = 2 * time.Second
 
-// openPlanned opens a model as its plan says, and measures it where there is none and Planning asks for it. What it opens
-// gives the answers of the golden set; the error wraps inspection.ErrGolden where no graph does. That measuring fails does
-// not fail a model.
+// openPlanned opens a model as its plan says, and measures it where there is none and Planning asks for it. What it
+// opens gives the answers of the golden set; the error wraps inspection.ErrGolden where no graph does. That measuring
+// fails does not fail a model.
 func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loaded) error {
 	if e.planning.Measure == 0 {
 		return e.openFirst(ctx, m, l)
@@ -103,8 +103,8 @@ func (e *Engine) openFirst(ctx context.Context, m *models.Model, l *loaded) erro
 	return refused.err
 }
 
-// openGood opens a graph and holds it against the golden set, in the largest batch too if full. Nothing stays open where that
-// fails.
+// openGood opens a graph and holds it against the golden set, in the largest batch too if full. Nothing stays open
+// where that fails.
 func (e *Engine) openGood(ctx context.Context, m *models.Model, l *loaded, variant string, wide, full bool) (Session, error) {
 	s, err := e.openGraph(ctx, m, variant, wide)
 	if err != nil {

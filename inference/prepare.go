@@ -15,10 +15,11 @@ import (
 )
 
 // Prepare makes a recipe ready: it finds the model that the recipe names, checks the two against each other, loads and
-// warms the model unless it is loaded already, holds its answers against its golden set, and decodes the templates. From then on Inspect takes jobs that carry the
-// recipe and the returned ModelRef, until Release was called as often as Prepare. Loading takes a thread beyond the
-// engine's own, so that a load stops no line. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrGolden, ErrUnavailable
-// or ErrClosed and say what to do; nothing stays behind.
+// warms the model unless it is loaded already, holds its answers against its golden set, and decodes the templates.
+// From then on Inspect takes jobs that carry the recipe and the returned ModelRef, until Release was called as often as
+// Prepare. Loading takes a thread beyond the engine's own, so that a load stops no line. Errors wrap
+// inspection.ErrUnknownModel, ErrInvalid, ErrGolden, ErrUnavailable or ErrClosed and say what to do; nothing stays
+// behind.
 func (e *Engine) Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
 	ref, err := e.prepare(ctx, r, r.Model.Version)
 	if err != nil {
@@ -36,8 +37,8 @@ func (e *Engine) PrepareOn(ctx context.Context, r *inspection.Recipe, version st
 	return ref, nil
 }
 
-// Hold loads, warms and checks a model version as Prepare does, for no recipe, and keeps it until release is called, once.
-// Errors are those of Prepare.
+// Hold loads, warms and checks a model version as Prepare does, for no recipe, and keeps it until release is called,
+// once. Errors are those of Prepare.
 func (e *Engine) Hold(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {
@@ -113,7 +114,8 @@ func (e *Engine) pin(key pair) (bool, error) {
 	return true, nil
 }
 
-// Release takes back one Prepare. Frames that are under way are finished first; then what nobody needs any more is freed.
+// Release takes back one Prepare. Frames that are under way are finished first; then what nobody needs any more is
+// freed.
 func (e *Engine) Release(r *inspection.Recipe, m inspection.ModelRef) {
 	e.mu.Lock()
 	in := e.instances[pair{r.Digest, m.Digest}]
@@ -217,7 +219,8 @@ func (e *Engine) templates(r *inspection.Recipe, specs []imaging.Spec) (map[stri
 	return out, nil
 }
 
-// unlike says which template is nothing like the pictures that the model was made for. The error wraps inspection.ErrInvalid.
+// unlike says which template is nothing like the pictures that the model was made for. The error wraps
+// inspection.ErrInvalid.
 func unlike(templates map[string][]*imaging.Template, m *models.Model) error {
 	for _, key := range slices.Sorted(maps.Keys(templates)) {
 		if has, want := templates[key][0].Contrast(), m.Manifest.MadeFor.MinContrast; has < want {

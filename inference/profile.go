@@ -14,14 +14,15 @@ type Profile struct {
 	Model  inspection.ModelRef
 	Plan   plan.Plan
 	Loaded bool // by this or an earlier plan; Reality is known
-	// Waits: the model is loaded and runs in another way than the plan chose. It will run as chosen when it is loaded next.
+	// Waits: the model is loaded and runs in another way than the plan chose. It will run as chosen when it is loaded
+	// next.
 	Waits   bool
 	Reality plan.Reality
 }
 
-// Profile returns a model's plan; the version "" means the active one. A model without one, or with again any, is measured
-// now: as work of the lowest class, and not more than one model at a time. Errors wrap inspection.ErrUnknownModel,
-// ErrInvalid, ErrUnavailable, ErrOverloaded or ErrClosed.
+// Profile returns a model's plan; the version "" means the active one. A model without one, or with again any, is
+// measured now: as work of the lowest class, and not more than one model at a time. Errors wrap
+// inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable, ErrOverloaded or ErrClosed.
 func (e *Engine) Profile(ctx context.Context, name, version string, again bool) (Profile, error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {

@@ -56,10 +56,10 @@ func dataRoot() string {
 	return "../../shared/data"
 }
 
-// Our boxes and scores on real pictures are those that ONNX Runtime gives in Python, by a program that shares no code with
-// ours. What differs is the picture's way to the tensor: OpenCV's and Pillow's decoders are one library, but a bilinear
-// resize is rounded in another fixed point, by one step of 255 here and there (measured: scores 0.010, boxes 1.4 px at most).
-// Halving by area is exact, and so are the board layers.
+// Our boxes and scores on real pictures are those that ONNX Runtime gives in Python, by a program that shares no code
+// with ours. What differs is the picture's way to the tensor: OpenCV's and Pillow's decoders are one library, but a
+// bilinear resize is rounded in another fixed point, by one step of 255 here and there (measured: scores 0.010, boxes
+// 1.4 px at most). Halving by area is exact, and so are the board layers.
 func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 	const here = "testdata/reference"
 	for _, c := range []struct {
@@ -132,8 +132,8 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 	}
 }
 
-// referenceModels is a repository with the model of a reference file: the one that ships, or a graph of the data with our
-// example's manifest.
+// referenceModels is a repository with the model of a reference file: the one that ships, or a graph of the data with
+// our example's manifest.
 func referenceModels(t *testing.T, ref reference) *models.Repository {
 	t.Helper()
 	root := models.Shipped()

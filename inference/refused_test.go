@@ -66,7 +66,8 @@ func TestAGraphWithWrongAnswersIsPassedOver(t *testing.T) {
 				if s.State != StateReady || s.Message != "" {
 					t.Errorf("the model is %s, %q; want it ready", s.State, s.Message)
 				}
-				tried := measure > 0 || slices.Contains(c.wrong, models.DefaultVariant) // int8 is not looked at where the first graph runs unmeasured
+				// int8 is not looked at where the first graph runs unmeasured
+				tried := measure > 0 || slices.Contains(c.wrong, models.DefaultVariant)
 				if len(c.wrong) == 0 || !tried {
 					if len(s.Refused) != 0 {
 						t.Errorf("refused are %q, want none", s.Refused)

@@ -16,15 +16,15 @@ const maxHistories = 4096
 // camera names one camera.
 type camera struct{ line, station, camera string }
 
-// client names one session of a camera. Two may be live at once: a client that hangs beside the one that was started in its
-// place, or two cameras that were given one name.
+// client names one session of a camera. Two may be live at once: a client that hangs beside the one that was started in
+// its place, or two cameras that were given one name.
 type client struct {
 	camera
 	session string
 }
 
-// maxHistory is how many of a session's latest pictures are remembered: frames are decoded by several workers, a little out
-// of the order in which the camera took them.
+// maxHistory is how many of a session's latest pictures are remembered: frames are decoded by several workers, a little
+// out of the order in which the camera took them.
 const maxHistory = 64
 
 // repeats remembers the latest pictures of each camera's sessions, to know a frozen one.
@@ -53,10 +53,10 @@ func newRepeats(limit int) *repeats {
 	return &repeats{limit: limit, recent: list.New(), known: map[client]*list.Element{}, latest: map[camera]*pictures{}}
 }
 
-// see notes a frame's picture and reports whether it equals that of the same session's frame before, or, where that one was
-// decoded first, of the frame after: one of the two is the repetition. Where the frame before is not known (dropped, or not
-// decoded yet) the nearest one before it stands for it, and for a session's first frame the camera's latest picture. The same
-// frame delivered again gets the answer it got.
+// see notes a frame's picture and reports whether it equals that of the same session's frame before, or, where that one
+// was decoded first, of the frame after: one of the two is the repetition. Where the frame before is not known
+// (dropped, or not decoded yet) the nearest one before it stands for it, and for a session's first frame the camera's
+// latest picture. The same frame delivered again gets the answer it got.
 func (r *repeats) see(key inspection.FrameKey, pixels imaging.Fingerprint) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -104,8 +104,9 @@ func (s *sample) decode(t *thread) error {
 	return nil
 }
 
-// align measures the shift against the template, where the recipe asks for it, and how much differs from it. A shift beyond the
-// recipe's limit is undone like any other: the recipe refuses the frame all the same, and what the model sees remains worth keeping.
+// align measures the shift against the template, where the recipe asks for it, and how much differs from it. A shift
+// beyond the recipe's limit is undone like any other: the recipe refuses the frame all the same, and what the model
+// sees remains worth keeping.
 func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 	if s.templates == nil {
 		return shift, nil

@@ -11,7 +11,8 @@ import (
 // maxSkipped bounds how many sizes of pictures are told apart for one model.
 const maxSkipped = 16
 
-// skips is of which pictures a model's filter leaves pixels out, so that a thin defect may lie unseen between those that it reads.
+// skips is of which pictures a model's filter leaves pixels out, so that a thin defect may lie unseen between those
+// that it reads.
 type skips struct {
 	mu    sync.Mutex
 	sizes map[image.Point]bool // that were said already
@@ -19,8 +20,8 @@ type skips struct {
 	most  float64
 }
 
-// see notes a picture of a size, decoded as that or smaller, that the model gets or will get. It says what must be said of the size
-// where that is new, and reports whether pixels are left out.
+// see notes a picture of a size, decoded as that or smaller, that the model gets or will get. It says what must be said
+// of the size where that is new, and reports whether pixels are left out.
 func (s *skips) see(specs []imaging.Spec, size, decoded image.Point) (text string, skipped bool) {
 	most := 0.0
 	for _, spec := range specs {

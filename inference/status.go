@@ -20,17 +20,21 @@ const (
 
 // Status is what the engine says of one model.
 type Status struct {
-	Model      inspection.ModelRef
-	State      State
-	Device     string   // what runs it: cpu, cuda:0, tensorrt:0, openvino:GPU
-	Fallbacks  []string // what was asked for and cannot be had here, execution providers and batches, each with the reason
-	Refused    []string // graphs that are not used because their answers are wrong here, each with the reason and the remedy
+	Model  inspection.ModelRef
+	State  State
+	Device string // what runs it: cpu, cuda:0, tensorrt:0, openvino:GPU
+	// what was asked for and cannot be had here, execution providers and batches, each with the reason
+	Fallbacks []string
+	// graphs that are not used because their answers are wrong here, each with the reason and the remedy
+	Refused    []string
 	Message    string
 	BatchSizes []int                  // prepared; [1] where the graph takes no batches, whatever its manifest asks for
 	Recipes    []inspection.RecipeRef // prepared with it
-	Drift      string                 // how its runs differ from what was measured, with the next step; empty: they do not
-	Skips      string                 // of which pictures it does not see every pixel, with the next step; empty: of none so far
-	Lighting   []string               // cameras whose lighting is not that of its training images
+	// how its runs differ from what was measured, with the next step; empty: they do not
+	Drift string
+	// of which pictures it does not see every pixel, with the next step; empty: of none so far
+	Skips    string
+	Lighting []string // cameras whose lighting is not that of its training images
 }
 
 // Models returns the status of every model that was asked for, by name and version.

@@ -2,8 +2,8 @@ package inference
 
 import "sync"
 
-// threads is the bound on runnable native threads: a worker has one of them while it works, and all of them during a run
-// by all. There are as many workers as threads, so one only waits while another has all.
+// threads is the bound on runnable native threads: a worker has one of them while it works, and all of them during a
+// run by all. There are as many workers as threads, so one only waits while another has all.
 type threads struct {
 	total int
 

@@ -49,9 +49,9 @@ func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
 	return tiling.Cut(t, h.Width, h.Height)
 }
 
-// doTiles is Batcher.Do for a frame that is cut into the tiles of g: it runs them, at most two for each worker at the same
-// time, and leaves in s what s would have read by itself. The first tile that fails fails the frame: what was not begun of the
-// others is not begun any more. order is the frame's. It releases s.
+// doTiles is Batcher.Do for a frame that is cut into the tiles of g: it runs them, at most two for each worker at the
+// same time, and leaves in s what s would have read by itself. The first tile that fails fails the frame: what was not
+// begun of the others is not begun any more. order is the frame's. It releases s.
 func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.Grid) error {
 	order.Follow, order.Pledge = len(g.Tiles)-1, pledgeOf(order, s.in, g, len(g.Tiles))
 	withdraw := e.batcher.Pledge(order.Pledge)
@@ -73,7 +73,8 @@ func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.G
 	return f.sum()
 }
 
-// pledgeOf stands for left tiles of a frame with an order. A tile is filled from pixels, as a raw picture of its size is.
+// pledgeOf stands for left tiles of a frame with an order. A tile is filled from pixels, as a raw picture of its size
+// is.
 func pledgeOf(order Order, in *instance, g tiling.Grid, left int) *schedule.Pledge[Session] {
 	r, source := g.Tiles[len(g.Tiles)-1], order.Source
 	source.Format, source.Tile = inspection.FormatRaw, true
@@ -147,8 +148,8 @@ func (f *tiled) do(ctx context.Context, at int) error {
 	return nil
 }
 
-// sum makes the frame's answer of the tiles'. Steps are summed over the tiles, though workers took them side by side; the
-// queue is the first tile's.
+// sum makes the frame's answer of the tiles'. Steps are summed over the tiles, though workers took them side by side;
+// the queue is the first tile's.
 func (f *tiled) sum() (err error) {
 	start := time.Now()
 	if f.answer.Candidates, err = tiling.Merge(f.grid, f.said, f.parts); err != nil {
@@ -227,8 +228,8 @@ func (t *tile) Fill(worker int, slots [][]byte) error {
 	return nil
 }
 
-// Read implements Task. What the recipe does not report is forgotten here: it may be much, and would be united with nothing
-// that matters.
+// Read implements Task. What the recipe does not report is forgotten here: it may be much, and would be united with
+// nothing that matters.
 func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
 	f := t.of
 	spent := &f.spent[t.at]

@@ -183,8 +183,8 @@ func (f boardFigures) check(t testing.TB) {
 	}
 }
 
-// A drawn board of 18 tiles, with 200 defects of which each is half a point: as many are found in tiles as in pictures of
-// their own.
+// A drawn board of 18 tiles, with 200 defects of which each is half a point: as many are found in tiles as in pictures
+// of their own.
 func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 	e := newEngine(t, newORT(t), shippedModels(t))
 	pair := bigBoard(t, 3200, 1600, 200)
@@ -206,12 +206,13 @@ func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 	}
 }
 
-// besideBoard bounds how much longer, at their 99th percentile, small frames take beside a board of 128 Mpx than without it.
-// Measured are 2 to 7. Were the board to hold all threads, they would wait for seconds: a ratio of hundreds.
+// besideBoard bounds how much longer, at their 99th percentile, small frames take beside a board of 128 Mpx than
+// without it. Measured are 2 to 7. Were the board to hold all threads, they would wait for seconds: a ratio of
+// hundreds.
 const besideBoard = 30
 
-// The board of 16000 x 8000 px: recall in tiles and in crops, and how much longer small frames take beside it. It takes a minute
-// and a half, and is left out by -short.
+// The board of 16000 x 8000 px: recall in tiles and in crops, and how much longer small frames take beside it. It takes
+// a minute and a half, and is left out by -short.
 func TestABoardOf128Megapixels(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute and a half: leave -short out")

@@ -112,7 +112,8 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 	return []decode.Output{scores, boxes}, nil
 }
 
-// tiledEngine returns an engine with the model and a recipe that cuts into tiles of 32 px, and a function that makes jobs.
+// tiledEngine returns an engine with the model and a recipe that cuts into tiles of 32 px, and a function that makes
+// jobs.
 func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspection.Image) inspection.Job) {
 	t.Helper()
 	repo, err := models.Open(models.Root{Name: "test", FS: fstest.MapFS{"spots/1/model.yaml": {Data: []byte(spotsManifest)}, "spots/1/model.onnx": {Data: []byte("g")}}})
@@ -136,7 +137,8 @@ func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspecti
 	}
 }
 
-// grey makes a raw frame in which every pixel is 1 but those that mark are v; freed counts when its bytes are given back.
+// grey makes a raw frame in which every pixel is 1 but those that mark are v; freed counts when its bytes are given
+// back.
 func grey(w, h int, mark image.Rectangle, v byte, freed *int) inspection.Image {
 	pix := bytes.Repeat([]byte{1}, w*h)
 	for y := mark.Min.Y; y < mark.Max.Y; y++ {
@@ -225,7 +227,8 @@ func (h heating) Decode(outs []decode.Output, sample int, p inspection.Placement
 	return a, err
 }
 
-// crumbling is a decoder to which all that another one finds is a part of 100 cells, of the least that a region must have.
+// crumbling is a decoder to which all that another one finds is a part of 100 cells, of the least that a region must
+// have.
 type crumbling struct {
 	decode.Decoder
 	least int

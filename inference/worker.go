@@ -127,8 +127,8 @@ func (w *worker) serveBatch(items []*item) {
 	}
 }
 
-// fill lets each item fill the next free slot and returns those that did; an item that cannot is answered, and its slot is
-// the next one's.
+// fill lets each item fill the next free slot and returns those that did; an item that cannot is answered, and its slot
+// is the next one's.
 func (w *worker) fill(batch Batch, size int, items []*item) []*item {
 	var filled []*item
 	for _, it := range items {
@@ -147,7 +147,8 @@ func (w *worker) fill(batch Batch, size int, items []*item) []*item {
 	return filled
 }
 
-// retry runs each sample of a failed batch by itself, so that one that the network cannot bear does not fail the others.
+// retry runs each sample of a failed batch by itself, so that one that the network cannot bear does not fail the
+// others.
 func (w *worker) retry(batch Batch, size int, items []*item) {
 	for at, it := range items {
 		if w.drop(it, time.Now()) {
@@ -177,8 +178,8 @@ func (w *worker) alone(it *item, sample [][]byte) error {
 	return it.task.Read(outs, 0, start, time.Now())
 }
 
-// runBatch runs a batch, by all threads where it came alone and still is: then nobody else has a use for them. How long it
-// took tells the queue what to expect of the next one.
+// runBatch runs a batch, by all threads where it came alone and still is: then nobody else has a use for them. How long
+// it took tells the queue what to expect of the next one.
 func (w *worker) runBatch(batch Batch, size int, items []*item) (outs []decode.Output, err error) {
 	start, isWide := time.Now(), false
 	err = w.guard(func() error {
@@ -214,7 +215,8 @@ func (w *worker) caught(r any) error {
 	return fmt.Errorf("panic while judging: %v", r)
 }
 
-// finish releases an item's task and answers its caller, once. The task goes first: after the answer it is the caller's.
+// finish releases an item's task and answers its caller, once. The task goes first: after the answer it is the
+// caller's.
 func (it *item) finish(err error) {
 	if it.done {
 		return

@@ -16,8 +16,8 @@ type Act struct {
 	Body  []byte
 }
 
-// Supersedes reports whether a counts and b does not: it is the later decision about the same thing. Of two that were made at the
-// same time on two nodes, every node chooses the same one.
+// Supersedes reports whether a counts and b does not: it is the later decision about the same thing. Of two that were
+// made at the same time on two nodes, every node chooses the same one.
 func (a Act) Supersedes(b Act) bool {
 	return cmp.Or(cmp.Compare(a.Count, b.Count), a.At.Compare(b.At), cmp.Compare(a.By, b.By), bytes.Compare(a.Body, b.Body)) > 0
 }

@@ -2,9 +2,9 @@ package inspection
 
 import "sync/atomic"
 
-// Buffer is a frame's image bytes. It is immutable and reference counted: whoever keeps it beyond the call that handed it
-// over takes a reference with Ref and gives it back with Release; the last Release hands the memory back to where it came
-// from.
+// Buffer is a frame's image bytes. It is immutable and reference counted: whoever keeps it beyond the call that handed
+// it over takes a reference with Ref and gives it back with Release; the last Release hands the memory back to where it
+// came from.
 type Buffer struct {
 	data []byte
 	refs atomic.Int64

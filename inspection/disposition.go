@@ -9,8 +9,8 @@ import (
 // DispositionKind is a person's word on a result.
 type DispositionKind string
 
-// The dispositions. The first two speak of one defect, Escape of a defect that nobody called, Withdrawn of another word, the
-// rest of the frame.
+// The dispositions. The first two speak of one defect, Escape of a defect that nobody called, Withdrawn of another
+// word, the rest of the frame.
 const (
 	RealDefect   DispositionKind = "real"
 	FalseCall    DispositionKind = "false_call"
@@ -24,7 +24,8 @@ const (
 // MaxComment bounds the comment of a Disposition in bytes.
 const MaxComment = 1000
 
-// Disposition references a result, and for RealDefect and FalseCall one defect of one of its judgements, and overwrites neither.
+// Disposition references a result, and for RealDefect and FalseCall one defect of one of its judgements, and overwrites
+// neither.
 type Disposition struct {
 	ID        string          `json:"id"` // made by who said it; within a result one id is one word
 	Kind      DispositionKind `json:"kind"`
@@ -33,11 +34,12 @@ type Disposition struct {
 	Of        string          `json:"of,omitempty"`        // of Withdrawn: the id of the word that is taken back
 	Class     string          `json:"class,omitempty"`     // what the person says it is, a class of the recipe
 	Code      string          `json:"code,omitempty"`      // the plant's code for it
-	Box       Box             `json:"box,omitzero"`        // of Escape: where it is, in pixels of the frame; zero where nobody drew it
-	Blind     bool            `json:"blind,omitempty"`     // the person had not been shown what the model said
-	Operator  string          `json:"operator"`
-	Comment   string          `json:"comment,omitempty"`
-	At        time.Time       `json:"at"` // when it was recorded, for people to read; it orders nothing
+	// of Escape: where it is, in pixels of the frame; zero where nobody drew it
+	Box      Box       `json:"box,omitzero"`
+	Blind    bool      `json:"blind,omitempty"` // the person had not been shown what the model said
+	Operator string    `json:"operator"`
+	Comment  string    `json:"comment,omitempty"`
+	At       time.Time `json:"at"` // when it was recorded, for people to read; it orders nothing
 	// Revision is that of the result, or of the part, as the author saw it; 0 where none was stated. See Admit.
 	Revision uint64 `json:"revision,omitempty"`
 }
@@ -75,13 +77,14 @@ func (d Disposition) Validate() error {
 	return nil
 }
 
-// OfWhole reports whether a word can be said of a part, and so of each of its frames: it speaks of no defect and of no place.
+// OfWhole reports whether a word can be said of a part, and so of each of its frames: it speaks of no defect and of no
+// place.
 func (d Disposition) OfWhole() bool {
 	return slices.Contains([]DispositionKind{JudgedGood, JudgedBad, Inconclusive, Withdrawn}, d.Kind)
 }
 
-// Standing returns the words that count: without those that were withdrawn, and without the withdrawals. A withdrawal takes
-// back the word before it that has the id, and may be withdrawn itself: then that word stands again.
+// Standing returns the words that count: without those that were withdrawn, and without the withdrawals. A withdrawal
+// takes back the word before it that has the id, and may be withdrawn itself: then that word stands again.
 func Standing(ds []Disposition) []Disposition {
 	gone := make([]bool, len(ds))
 	for i, d := range slices.Backward(ds) {
@@ -105,7 +108,8 @@ func Standing(ds []Disposition) []Disposition {
 }
 
 // Open reports whether a person has still to decide on a frame: there is no word on it as a whole, and a called defect
-// has none, or the verdict is neither PASS nor a person's. It takes what Effective takes. A shadow's defects need no word.
+// has none, or the verdict is neither PASS nor a person's. It takes what Effective takes. A shadow's defects need no
+// word.
 func Open(js []Judgement, announced []Announcement, ds []Disposition) bool {
 	stand := Standing(ds)
 	said := map[target]bool{}

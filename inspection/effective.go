@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// Effective folds everything that is known of one frame into its effective verdict. It does not depend on the order of js
-// or announced (beyond the indices that dispositions name).
+// Effective folds everything that is known of one frame into its effective verdict. It does not depend on the order of
+// js or announced (beyond the indices that dispositions name).
 //
 // The evidence comes first. The verdict is the most careful of every announcement and of every judgement that is no
 // shadow; nothing at all is UNDETERMINED. A judgement never counts milder than its called defects ask for. PASS counts
 // only from a judgement whose source is SourceModel, and as an announcement only where a primary judgement of a model
-// says PASS, for a later one cannot be what was announced; any other PASS counts as UNDETERMINED. So evidence that comes
-// late can harden and never soften.
+// says PASS, for a later one cannot be what was announced; any other PASS counts as UNDETERMINED. So evidence that
+// comes late can harden and never soften.
 //
-// A person's words rule over the evidence. They count in the order of ds, never by a clock, and the last on a target wins; a word
-// that was overtaken counts as never said. A false call takes its defect out of the evidence. A judgement falls to what
-// its remaining called defects ask for, and one that failed by count only when all of them are false calls; it falls to
-// PASS only where a model's word stood alone, and to UNDETERMINED where Judge had refused picture or output (SourceRule).
-// Fallbacks, the camera's own announcements and UNDETERMINED are not explained by defects and stay. An announcement of
-// REVIEW or FAIL with SourceModel repeats a model's verdict and falls with it.
+// A person's words rule over the evidence. They count in the order of ds, never by a clock, and the last on a target
+// wins; a word that was overtaken counts as never said. A false call takes its defect out of the evidence. A judgement
+// falls to what its remaining called defects ask for, and one that failed by count only when all of them are false
+// calls; it falls to PASS only where a model's word stood alone, and to UNDETERMINED where Judge had refused picture or
+// output (SourceRule). Fallbacks, the camera's own announcements and UNDETERMINED are not explained by defects and
+// stay. An announcement of REVIEW or FAIL with SourceModel repeats a model's verdict and falls with it.
 //
 //	target      word           effect
 //	frame       judged_good    PASS, over all that was said before it and over the evidence

@@ -62,7 +62,8 @@ func (p PixelFormat) BytesPerPixel() int {
 }
 
 // Image is a picture as the camera sent it. Width, Height, Stride (bytes from one row to the next) and PixelFormat are
-// required for FormatRaw; for the others the header inside the bytes rules, and a Width or Height that is set must agree.
+// required for FormatRaw; for the others the header inside the bytes rules, and a Width or Height that is set must
+// agree.
 type Image struct {
 	Format      ImageFormat
 	PixelFormat PixelFormat
@@ -135,8 +136,8 @@ func (f Frame) ReferenceKey() string {
 	return f.View
 }
 
-// Validate reports the first field that breaks a rule. Image problems are ErrImage, all others ErrInvalid: a frame with a
-// bad image has an identity and gets a recorded result, one with a bad identity cannot.
+// Validate reports the first field that breaks a rule. Image problems are ErrImage, all others ErrInvalid: a frame with
+// a bad image has an identity and gets a recorded result, one with a bad identity cannot.
 func (f Frame) Validate() error {
 	if err := f.Key.Validate(); err != nil {
 		return err

@@ -18,8 +18,8 @@ func (g Region) applies(view string) bool { return g.View == "" || g.View == vie
 // covers reports whether the box lies wholly inside the polygon; lying on its edge is inside. The polygon is simple and
 // may be concave. A box without area is never covered: what cannot be measured is not left out.
 //
-// The open rectangle is connected, so if no edge of the polygon enters it, it lies on one side as a whole, and its centre
-// tells which.
+// The open rectangle is connected, so if no edge of the polygon enters it, it lies on one side as a whole, and its
+// centre tells which.
 func (g Region) covers(b Box) bool {
 	if b.W() <= 0 || b.H() <= 0 {
 		return false

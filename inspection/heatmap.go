@@ -10,11 +10,11 @@ import (
 // maxHeatmapSide bounds a heatmap's longer side, in pixels of its own: evidence for an eye, which every result carries.
 const maxHeatmapSide = 256
 
-// NewHeatmap makes the heatmap of a raw map of width x height values, row by row, that covers area of the frame. Low and
-// High are the range of the values. A map that is longer than 256 on a side is shrunk to that by averaging over areas; the
-// place of the highest value, the first of several, keeps it undiluted, so that the strongest grey value always stands for
-// the map's maximum. The error wraps ErrInvalid: sizes below 1, another number of values, or a value or an area that is not
-// finite. values stay the caller's. encode makes the PNG.
+// NewHeatmap makes the heatmap of a raw map of width x height values, row by row, that covers area of the frame. Low
+// and High are the range of the values. A map that is longer than 256 on a side is shrunk to that by averaging over
+// areas; the place of the highest value, the first of several, keeps it undiluted, so that the strongest grey value
+// always stands for the map's maximum. The error wraps ErrInvalid: sizes below 1, another number of values, or a value
+// or an area that is not finite. values stay the caller's. encode makes the PNG.
 func NewHeatmap(width, height int, values []float32, area Box, encode func(*image.Gray) ([]byte, error)) (*Heatmap, error) {
 	switch {
 	case width < 1 || height < 1 || width > math.MaxInt/height || len(values) != width*height:
@@ -36,8 +36,8 @@ func NewHeatmap(width, height int, values []float32, area Box, encode func(*imag
 	return h, nil
 }
 
-// WithoutPNG returns the heatmap as answers, lists and watches carry it: where it lies and its range, but no picture. Of
-// none it returns none.
+// WithoutPNG returns the heatmap as answers, lists and watches carry it: where it lies and its range, but no picture.
+// Of none it returns none.
 func (h *Heatmap) WithoutPNG() *Heatmap {
 	if h == nil {
 		return nil
@@ -100,7 +100,8 @@ func (s span) part(i int) (from, to float64) {
 	return float64(i) * scale, min(float64(i+1)*scale, float64(s.from))
 }
 
-// mean returns the average over what a pixel covers of the map, in which a part of a pixel counts as much as is covered.
+// mean returns the average over what a pixel covers of the map, in which a part of a pixel counts as much as is
+// covered.
 func mean(values []float32, x, y span, column, row int) float64 {
 	x1, x2 := x.part(column)
 	y1, y2 := y.part(row)

@@ -91,8 +91,8 @@ func TestNewHeatmapRefuses(t *testing.T) {
 	}
 }
 
-// TestAHeatmapKeepsItsRange: whatever is averaged away, grey 255 stands at the place of the highest value and nowhere is
-// anything outside the range; without shrinking, every value comes back to half a grey value.
+// TestAHeatmapKeepsItsRange: whatever is averaged away, grey 255 stands at the place of the highest value and nowhere
+// is anything outside the range; without shrinking, every value comes back to half a grey value.
 func TestAHeatmapKeepsItsRange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, h := rapid.IntRange(1, 700).Draw(t, "w"), rapid.IntRange(1, 40).Draw(t, "h")

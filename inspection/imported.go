@@ -43,7 +43,8 @@ func (o *RunOrder) held() bool {
 	return o.Imported != nil && o.Imported.Held != "" && taken == 0
 }
 
-// importedAfter reports whether each frame of old was superseded in p's database, or was numbered before p by its camera.
+// importedAfter reports whether each frame of old was superseded in p's database, or was numbered before p by its
+// camera.
 func (p *Part) importedAfter(old *Part) bool {
 	mine, theirs := p.Order.Imported, old.Order.Imported
 	if mine == nil || theirs == nil || len(old.Order.Sources) >= maxRunSources || p.Order.NumberedBefore(&old.Order) {
@@ -51,7 +52,8 @@ func (p *Part) importedAfter(old *Part) bool {
 	}
 	later := mine.Replaces
 	afterTimeout := !theirs.Captured.IsZero() && mine.Captured.Sub(theirs.Captured) > old.Until.Sub(old.First)
-	if mine.Decided && (p.RunID != "" && p.RunID != old.RunID || p.RunID == "" && afterTimeout) { // else it may be a double trigger
+	// else it may be a double trigger
+	if mine.Decided && (p.RunID != "" && p.RunID != old.RunID || p.RunID == "" && afterTimeout) {
 		later = slices.Concat(later, p.Order.Sources)
 	}
 	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool {

@@ -34,8 +34,8 @@ type PassageTerms struct {
 	Since  time.Time // in a run that began after it
 }
 
-// MayPass decides whether a part may move on from a station. latest is its last run there, nil where there is none. Yes needs a
-// run that is complete, was replaced by no other, and has the verdict PASS.
+// MayPass decides whether a part may move on from a station. latest is its last run there, nil where there is none. Yes
+// needs a run that is complete, was replaced by no other, and has the verdict PASS.
 func MayPass(latest *Part, terms PassageTerms) Passage {
 	switch {
 	case latest == nil:

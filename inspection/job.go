@@ -20,8 +20,8 @@ var classNames = [...]string{ClassLine: "line", ClassBulk: "bulk", ClassBackgrou
 // String returns the class's name.
 func (c Class) String() string { return enumName(classNames[:], uint8(c), "Class") }
 
-// Job is a frame with everything that its judging needs, resolved once at the door: Recipe is the revision that rules and
-// Model the version that it named then, so that a switch in mid-flight changes nothing for this frame.
+// Job is a frame with everything that its judging needs, resolved once at the door: Recipe is the revision that rules
+// and Model the version that it named then, so that a switch in mid-flight changes nothing for this frame.
 type Job struct {
 	Frame      Frame
 	Recipe     *Recipe
@@ -35,8 +35,8 @@ type Job struct {
 
 // Inspector judges a frame. The engine, the router and a peer are Inspectors, each may hold the next. Inspect returns
 // when the judgement is there, or an error that wraps one of this package's sentinels; an error never travels with a
-// PASS. ctx means abort; the job's Deadline is its own field. The frame's image bytes are the caller's: an inspector that
-// uses them after it returned must have taken a reference.
+// PASS. ctx means abort; the job's Deadline is its own field. The frame's image bytes are the caller's: an inspector
+// that uses them after it returned must have taken a reference.
 type Inspector interface {
 	Inspect(ctx context.Context, job Job) (Judgement, error)
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// JobOrder is what a station works on now, as the MES says. It fills in what the station's frames leave empty. The zero value fills in
-// nothing.
+// JobOrder is what a station works on now, as the MES says. It fills in what the station's frames leave empty. The zero
+// value fills in nothing.
 type JobOrder struct {
 	Line, Station           string
 	Lot, WorkOrder, Product string

@@ -26,20 +26,20 @@ import (
 //	more called defects than allowed                    FAIL          COUNT, also where one of them fails by itself
 //	none of these                                       PASS
 //
-// A defect that reaches reject_at therefore fails a frame whose picture or output was refused as well. Source tells such
-// a frame apart: it is SourceModel only where the model's word stands alone, and SourceRule as soon as anything was
-// refused, so that false calls alone never turn it into a PASS (see Effective).
+// A defect that reaches reject_at therefore fails a frame whose picture or output was refused as well. Source tells
+// such a frame apart: it is SourceModel only where the model's word stands alone, and SourceRule as soon as anything
+// was refused, so that false calls alone never turn it into a PASS (see Effective).
 //
-// In a picture of another size than the recipe is for, regions and sizes in pixels mean nothing. So its candidates are kept as
-// evidence, and none is called. The same holds for a picture that is unlike its template: a difference from the wrong
-// template is no defect.
+// In a picture of another size than the recipe is for, regions and sizes in pixels mean nothing. So its candidates are
+// kept as evidence, and none is called. The same holds for a picture that is unlike its template: a difference from the
+// wrong template is no defect.
 //
-// A defect is called when its score reaches review_at or reject_at, unless its class is ignored, its longer side is below
-// the minimum size (a size in mm that cannot be told, for want of a scale for the view, counts as reached), it lies wholly
-// inside one exclude region, or the view has include regions and it touches none.
+// A defect is called when its score reaches review_at or reject_at, unless its class is ignored, its longer side is
+// below the minimum size (a size in mm that cannot be told, for want of a scale for the view, counts as reached), it
+// lies wholly inside one exclude region, or the view has include regions and it touches none.
 //
-// Where one place has one defect (Observation.OnePerPlace), it is the called one that asks for most, then the one with the highest
-// score. max_count has counted all of its class by then, max_defects counts places.
+// Where one place has one defect (Observation.OnePerPlace), it is the called one that asks for most, then the one with
+// the highest score. max_count has counted all of its class by then, max_defects counts places.
 //
 // Defects holds every called defect, first FAIL, then REVIEW, each by falling score, then the best MaxCandidates of the
 // others at or above report_at. A candidate of a class without a rule carries UNDETERMINED there. Counting and ruling
@@ -192,7 +192,8 @@ func (c *court) asks(rule ClassRule, d Defect, inPlace bool) Verdict {
 	return Pass
 }
 
-// hair is a length in px that rounding may take from a box: a defect that is as long as a limit is called wherever it lies.
+// hair is a length in px that rounding may take from a box: a defect that is as long as a limit is called wherever it
+// lies.
 const hair = 1e-3
 
 // reaches reports whether a score is a threshold or more. Models say float32, in which 0.9 is less than 0.9.
@@ -231,7 +232,8 @@ func (c *court) place(d *Defect) bool {
 	return !includes || home != nil
 }
 
-// lookAtList refuses a list that is full where the recipe would call what it may lack, and nothing in it fails the frame.
+// lookAtList refuses a list that is full where the recipe would call what it may lack, and nothing in it fails the
+// frame.
 func (c *court) lookAtList(unlisted float64) {
 	if unlisted <= 0 || slices.ContainsFunc(c.called, func(d Defect) bool { return d.Verdict == Fail }) {
 		return

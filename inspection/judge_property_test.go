@@ -102,8 +102,9 @@ func TestJudgeDoesNotDependOnOrderOrCut(t *testing.T) {
 	})
 }
 
-// TestRegionAgainstSampling compares the exact geometry with counting grid points, on polygons whose corners lie on even
-// coordinates and boxes whose corners do too: then the centres of unit cells tell inside from outside without doubt.
+// TestRegionAgainstSampling compares the exact geometry with counting grid points, on polygons whose corners lie on
+// even coordinates and boxes whose corners do too: then the centres of unit cells tell inside from outside without
+// doubt.
 func TestRegionAgainstSampling(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := Region{Polygon: genStaircase().Draw(t, "polygon")}
@@ -135,8 +136,8 @@ func TestRegionAgainstSampling(t *testing.T) {
 	})
 }
 
-// genStaircase is a skyline: columns of width 10 between y 0 and their height, concave in general, with no height twice in
-// a row so that no point is doubled.
+// genStaircase is a skyline: columns of width 10 between y 0 and their height, concave in general, with no height twice
+// in a row so that no point is doubled.
 func genStaircase() *rapid.Generator[[]Point] {
 	return rapid.Custom(func(t *rapid.T) []Point {
 		points := []Point{{0, 0}}

@@ -71,19 +71,21 @@ type Reason string
 
 // The reasons.
 const (
-	ReasonNone          Reason = ""                // the model ran and nothing was called
-	ReasonDefect        Reason = "DEFECT"          // at least one defect was called
-	ReasonCount         Reason = "COUNT"           // more called defects than the recipe allows
-	ReasonImageLimits   Reason = "IMAGE_LIMITS"    // mean, contrast or sharpness out of the recipe's limits
-	ReasonRepeatedImage Reason = "REPEATED_IMAGE"  // pixel for pixel the frame before: a frozen camera
-	ReasonAlignment     Reason = "ALIGNMENT"       // shifted against the reference beyond the recipe's limit
-	ReasonReference     Reason = "REFERENCE"       // no template under the frame's reference key, or a picture that is nothing like it
+	ReasonNone          Reason = ""               // the model ran and nothing was called
+	ReasonDefect        Reason = "DEFECT"         // at least one defect was called
+	ReasonCount         Reason = "COUNT"          // more called defects than the recipe allows
+	ReasonImageLimits   Reason = "IMAGE_LIMITS"   // mean, contrast or sharpness out of the recipe's limits
+	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // pixel for pixel the frame before: a frozen camera
+	ReasonAlignment     Reason = "ALIGNMENT"      // shifted against the reference beyond the recipe's limit
+	// no template under the frame's reference key, or a picture that is nothing like it
+	ReasonReference     Reason = "REFERENCE"
 	ReasonImage         Reason = "IMAGE"           // the image could not be decoded without doubt
 	ReasonImageTooLarge Reason = "IMAGE_TOO_LARGE" // the header declares more than the limits allow
 	ReasonModelOutput   Reason = "MODEL_OUTPUT"    // missing, misshapen or non-finite output
 	ReasonUnknownClass  Reason = "UNKNOWN_CLASS"   // the model named a class for which the recipe has no rule
 	ReasonUnknownRecipe Reason = "UNKNOWN_RECIPE"  // the frame names a recipe that this node does not have
-	ReasonChangeover    Reason = "CHANGEOVER"      // the image may have been taken under a job order with another recipe
+	// the image may have been taken under a job order with another recipe
+	ReasonChangeover    Reason = "CHANGEOVER"
 	ReasonModelNotReady Reason = "MODEL_NOT_READY" // the recipe's model is not loaded
 	ReasonDeadline      Reason = "DEADLINE"        // no judgement in time
 	ReasonOverloaded    Reason = "OVERLOADED"      // a queue was full
@@ -93,8 +95,9 @@ const (
 	ReasonNotRecorded   Reason = "NOT_RECORDED"    // the store could not commit in time or is full
 	ReasonSourceGap     Reason = "SOURCE_GAP"      // the camera dropped the frame or skipped its number
 	ReasonShutdown      Reason = "SHUTDOWN"        // the node stopped before the frame was judged
-	ReasonInvalid       Reason = "INVALID"         // the frame's header breaks a rule: answered, never recorded under its key
-	ReasonInternal      Reason = "INTERNAL"        // a fault inside the node
+	// the frame's header breaks a rule: answered, never recorded under its key
+	ReasonInvalid  Reason = "INVALID"
+	ReasonInternal Reason = "INTERNAL" // a fault inside the node
 )
 
 // Point is a place in the picture in pixels of the frame as it came, origin top left.
@@ -125,8 +128,8 @@ type Candidate struct {
 	Mask  *Mask   `json:"mask,omitempty"` // which of the box's pixels belong to it, if the model says
 }
 
-// Defect is a candidate on which the recipe has ruled. Candidates down to report_at that were not called are kept beside
-// the called ones as evidence, with Called false.
+// Defect is a candidate on which the recipe has ruled. Candidates down to report_at that were not called are kept
+// beside the called ones as evidence, with Called false.
 type Defect struct {
 	ID       int     `json:"id"` // 1.. within its judgement, by falling score, the called ones first
 	Class    string  `json:"class"`
@@ -143,8 +146,9 @@ type Defect struct {
 }
 
 // ImageFacts are what was measured on the decoded picture. Width, Height in pixels; Mean and Contrast (standard
-// deviation) of the grey picture in 0..255; Sharpness is the variance of its Laplacian; ShiftX, ShiftY in pixels against
-// the reference, when Aligned says that they were measured. Repeated: its pixels equal those of the same camera's frame before.
+// deviation) of the grey picture in 0..255; Sharpness is the variance of its Laplacian; ShiftX, ShiftY in pixels
+// against the reference, when Aligned says that they were measured. Repeated: its pixels equal those of the same
+// camera's frame before.
 type ImageFacts struct {
 	Width     int     `json:"width"`
 	Height    int     `json:"height"`
@@ -157,8 +161,8 @@ type ImageFacts struct {
 	Repeated  bool    `json:"repeated,omitempty"`
 }
 
-// Observation is what an engine has to say of one frame: the material for Recipe.Judge. The zero value says that nothing
-// was seen and is judged UNDETERMINED.
+// Observation is what an engine has to say of one frame: the material for Recipe.Judge. The zero value says that
+// nothing was seen and is judged UNDETERMINED.
 type Observation struct {
 	Completed  bool        // the model ran to its end and every output was there and was decoded
 	View       string      // the frame's view, for px_per_mm and regions
@@ -167,8 +171,8 @@ type Observation struct {
 	Unlike     string      // why the picture is not one that the model was made for; empty: it is
 	Lighting   string      // how the lighting differs from the training images; noted in Detail, never ruled on
 	Candidates []Candidate // everything at or above the decoder's floor, which is never above the recipe's report_at
-	// OnePerPlace: candidates whose boxes overlap by more than this are one thing, whatever their classes, and one of them stays,
-	// chosen after the rules have heard them all. 0: each stands for itself.
+	// OnePerPlace: candidates whose boxes overlap by more than this are one thing, whatever their classes, and one of
+	// them stays, chosen after the rules have heard them all. 0: each stands for itself.
 	OnePerPlace float64
 	// Unlisted is the score up to which the model may have seen more than it had room to list; 0: it listed all.
 	Unlisted float64
@@ -180,13 +184,14 @@ type Ruling struct {
 	Verdict Verdict
 	Source  Source // SourceModel, or SourceRule when the picture itself was refused
 	Reason  Reason
-	Detail  string   // one sentence for a person, empty for PASS but for a LightingNote
-	Defects []Defect // called ones first, then the kept candidates, at most the recipe's max_candidates beyond the called ones
+	Detail  string // one sentence for a person, empty for PASS but for a LightingNote
+	// called ones first, then the kept candidates, at most the recipe's max_candidates beyond the called ones
+	Defects []Defect
 	Heatmap *Heatmap // as it was observed
 }
 
-// Timings are where the time of a frame went, each a duration on the judging node's monotonic clock. Zero means that the
-// step did not happen.
+// Timings are where the time of a frame went, each a duration on the judging node's monotonic clock. Zero means that
+// the step did not happen.
 type Timings struct {
 	Receive       time.Duration `json:"receive_ns,omitempty"`        // last byte received until the desk took it
 	Queue         time.Duration `json:"queue_ns,omitempty"`          // waiting for a worker

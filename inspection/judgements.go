@@ -2,8 +2,8 @@ package inspection
 
 import "time"
 
-// Judgement makes the primary judgement of a job from a ruling. facts may be nil; node names who judged, t says where the
-// time went, at is the wall clock.
+// Judgement makes the primary judgement of a job from a ruling. facts may be nil; node names who judged, t says where
+// the time went, at is the wall clock.
 func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at time.Time) Judgement {
 	j := blank(job, node, at)
 	j.Verdict, j.Source, j.Reason, j.Detail, j.Defects = r.Verdict, r.Source, r.Reason, r.Detail, r.Defects
@@ -30,8 +30,8 @@ func RuleJudgement(job Job, reason Reason, detail, node string, at time.Time) Ju
 	return j
 }
 
-// ErrorJudgement is the answer for a frame whose inspection ended in err: a RuleJudgement where the frame itself or what
-// the model said of it is at fault (see Reason.Rules), else the recipe's fallback.
+// ErrorJudgement is the answer for a frame whose inspection ended in err: a RuleJudgement where the frame itself or
+// what the model said of it is at fault (see Reason.Rules), else the recipe's fallback.
 func ErrorJudgement(job Job, err error, node string, at time.Time) Judgement {
 	reason := ReasonFor(err)
 	if reason.Rules() {
@@ -40,9 +40,9 @@ func ErrorJudgement(job Job, err error, node string, at time.Time) Judgement {
 	return FallbackJudgement(job, reason, err.Error(), node, at)
 }
 
-// Rules reports whether a reason makes a frame UNDETERMINED by rule. These faults lie in the frame, in the output for it
-// or in what it asks for, so trying again would not help; of all others (time, load, readiness, storage, shutdown) the
-// recipe's fallback speaks.
+// Rules reports whether a reason makes a frame UNDETERMINED by rule. These faults lie in the frame, in the output for
+// it or in what it asks for, so trying again would not help; of all others (time, load, readiness, storage, shutdown)
+// the recipe's fallback speaks.
 func (r Reason) Rules() bool {
 	switch r {
 	case ReasonImageLimits, ReasonRepeatedImage, ReasonAlignment, ReasonReference, ReasonImage, ReasonImageTooLarge,

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// FrameKey names one frame for ever. Session is a ULID that the camera client makes at each start, so that Seq may begin
-// at one again; the same key always means the same picture.
+// FrameKey names one frame for ever. Session is a ULID that the camera client makes at each start, so that Seq may
+// begin at one again; the same key always means the same picture.
 type FrameKey struct {
 	Line    string `json:"line"`
 	Station string `json:"station"`

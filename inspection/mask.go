@@ -3,25 +3,28 @@ package inspection
 import "fmt"
 
 // Mask says which pixels of the frame belong to a candidate: run lengths as pycocotools reads and writes them (COCO's
-// compressed RLE: columns from left to right, each from top to bottom, beginning with what does not belong). It is read-only.
+// compressed RLE: columns from left to right, each from top to bottom, beginning with what does not belong). It is
+// read-only.
 type Mask struct {
 	Width  int    `json:"width"` // of the frame, px
 	Height int    `json:"height"`
 	Counts string `json:"counts"`
 }
 
-// maxMaskPixels bounds the frame that a mask is decoded for, and with it what a few hostile bytes can ask for. It is twice
-// the pixels of the largest frame that a node takes by default.
+// maxMaskPixels bounds the frame that a mask is decoded for, and with it what a few hostile bytes can ask for. It is
+// twice the pixels of the largest frame that a node takes by default.
 const maxMaskPixels = 1 << 28
 
-// EncodeMask makes the mask of a frame of width x height pixels out of a window of it: bits holds the window's w*h pixels
-// row by row, true where they belong, and its corner lies at x, y. What of the window lies outside the frame is left out.
-// The work grows with the window, not with the frame. bits must have w*h values, and the frame a pixel or more.
+// EncodeMask makes the mask of a frame of width x height pixels out of a window of it: bits holds the window's w*h
+// pixels row by row, true where they belong, and its corner lies at x, y. What of the window lies outside the frame is
+// left out. The work grows with the window, not with the frame. bits must have w*h values, and the frame a pixel or
+// more.
 func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 	var e runs
 	left, right, top, bottom := max(x, 0), min(x+w, width), max(y, 0), min(y+h, height)
 	rows := max(bottom-top, 0)
-	turned := make([]bool, maskBlock*rows) // a block of columns, one after another: a walk down single columns of bits is slow
+	// a block of columns, one after another: a walk down single columns of bits is slow
+	turned := make([]bool, maskBlock*rows)
 	for block := left; block < right; block += maskBlock {
 		columns := min(maskBlock, right-block)
 		for row := range rows {
@@ -91,9 +94,9 @@ func (e *runs) counts(size int) string {
 	return string(e.text)
 }
 
-// write appends one run length. From the fourth on, COCO writes how much longer a run is than the one two before it; the
-// number goes out in groups of five bits, the low ones first, each with a bit that says whether more follow. The top bit of
-// the last group is the sign.
+// write appends one run length. From the fourth on, COCO writes how much longer a run is than the one two before it;
+// the number goes out in groups of five bits, the low ones first, each with a bit that says whether more follow. The
+// top bit of the last group is the sign.
 func (e *runs) write(length int) {
 	v := length
 	if e.n > 2 {
@@ -111,8 +114,9 @@ func (e *runs) write(length int) {
 	}
 }
 
-// Decode returns whether each pixel of the frame belongs, row by row. The error wraps ErrInvalid: Counts is no run lengths,
-// they do not cover the frame exactly, or the frame has no pixel or too many. Only then is memory taken for it.
+// Decode returns whether each pixel of the frame belongs, row by row. The error wraps ErrInvalid: Counts is no run
+// lengths, they do not cover the frame exactly, or the frame has no pixel or too many. Only then is memory taken for
+// it.
 func (m *Mask) Decode() ([]bool, error) {
 	if m.Width < 1 || m.Height < 1 || m.Height > maxMaskPixels/m.Width {
 		return nil, fmt.Errorf("%w: mask: size %dx%d: want 1 to %d pixels", ErrInvalid, m.Width, m.Height, maxMaskPixels)

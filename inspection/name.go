@@ -13,9 +13,10 @@ const MaxName = 256
 // controlPictures is where Unicode keeps a visible sign for each of the 32 ASCII control characters.
 const controlPictures = '\u2400'
 
-// CleanName returns an identifying string as it is kept, however a scanner, a PLC or a person sent it. Line ends, blanks and NULs at the
-// end are cut. Control characters inside become their visible signs: GS1 and ISO 15434 codes separate their fields by them
-// (GS is kept as ␝, RS as ␞, EOT as ␄). Frames, drops and queries all pass through it, so one finds what the other recorded.
+// CleanName returns an identifying string as it is kept, however a scanner, a PLC or a person sent it. Line ends,
+// blanks and NULs at the end are cut. Control characters inside become their visible signs: GS1 and ISO 15434 codes
+// separate their fields by them (GS is kept as ␝, RS as ␞, EOT as ␄). Frames, drops and queries all pass through it, so
+// one finds what the other recorded.
 func CleanName(s string) string {
 	if !utf8.ValidString(s) {
 		return s // for ValidName to refuse: put right here, two names could become one
@@ -32,8 +33,8 @@ func CleanName(s string) string {
 	}, s)
 }
 
-// ValidName reports whether an identifying string fits: at most MaxName bytes of UTF-8 without control characters. Any other
-// character may stand in it, a space of any script too. Empty is allowed.
+// ValidName reports whether an identifying string fits: at most MaxName bytes of UTF-8 without control characters. Any
+// other character may stand in it, a space of any script too. Empty is allowed.
 func ValidName(field, s string) error {
 	if len(s) > MaxName {
 		return fmt.Errorf("%w: %s has %d bytes: at most %d are allowed", ErrInvalid, field, len(s), MaxName)
@@ -49,8 +50,8 @@ func ValidName(field, s string) error {
 	return nil
 }
 
-// breaksText says whether a character would end the line or turn the text around it when the name is shown. Letters that are newer
-// than this program's Unicode tables are none of these.
+// breaksText says whether a character would end the line or turn the text around it when the name is shown. Letters
+// that are newer than this program's Unicode tables are none of these.
 func breaksText(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp) || '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
 }

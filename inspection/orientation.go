@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 )
 
-// Orientation says how a stored picture is turned to stand upright, by the numbers of EXIF's and TIFF's tag 274: browsers,
-// labelling tools and training programs follow it, so boxes are stated in the upright picture. 0 (no tag) and 1 leave it as
-// it lies.
+// Orientation says how a stored picture is turned to stand upright, by the numbers of EXIF's and TIFF's tag 274:
+// browsers, labelling tools and training programs follow it, so boxes are stated in the upright picture. 0 (no tag) and
+// 1 leave it as it lies.
 type Orientation uint8
 
 // Turned reports whether the stored pixels must be moved.
@@ -43,8 +43,8 @@ func (o Orientation) Stored(x, y, width, height int) (int, int) {
 	}
 }
 
-// OrientationOf reads the tag of a JPEG (its first Exif segment) or a PNG (its eXIf chunk before the pixels, as browsers do).
-// It looks at headers only. What has no tag, or a damaged one, lies as it is: 0.
+// OrientationOf reads the tag of a JPEG (its first Exif segment) or a PNG (its eXIf chunk before the pixels, as
+// browsers do). It looks at headers only. What has no tag, or a damaged one, lies as it is: 0.
 func OrientationOf(data []byte) Orientation {
 	switch {
 	case bytes.HasPrefix(data, []byte("\xff\xd8")):
@@ -95,8 +95,8 @@ func pngOrientation(data []byte) Orientation {
 	return 0
 }
 
-// TIFFOrientation reads the tag from the first directory of a TIFF file, which is also the form of Exif data. 0: there is none,
-// or it cannot be read.
+// TIFFOrientation reads the tag from the first directory of a TIFF file, which is also the form of Exif data. 0: there
+// is none, or it cannot be read.
 func TIFFOrientation(data []byte) Orientation {
 	if len(data) < 8 {
 		return 0

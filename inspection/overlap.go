@@ -2,9 +2,9 @@ package inspection
 
 import "slices"
 
-// OnePerPlace keeps, of things of different classes that lie in one place, the first. Two lie in one place if their boxes share
-// more than limit of the area that they cover together; a limit of 0 keeps all. It works within all, whose order says who
-// comes first.
+// OnePerPlace keeps, of things of different classes that lie in one place, the first. Two lie in one place if their
+// boxes share more than limit of the area that they cover together; a limit of 0 keeps all. It works within all, whose
+// order says who comes first.
 func OnePerPlace[T any](all []T, limit float64, look func(T) (class string, box Box)) []T {
 	if limit <= 0 {
 		return all

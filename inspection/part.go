@@ -8,7 +8,8 @@ import (
 // DefaultPartTimeout is how long the frames of a part are waited for where the recipe does not say.
 const DefaultPartTimeout = 30 * time.Second
 
-// maxPartViews bounds the views of a part that are told apart. Frames of further ones count together, under no view's name.
+// maxPartViews bounds the views of a part that are told apart. Frames of further ones count together, under no view's
+// name.
 const maxPartViews = 256
 
 // PartSpec says what makes a part complete, and how long it may take.
@@ -25,8 +26,9 @@ func (r *Recipe) PartSpec() PartSpec {
 	return PartSpec{Views: r.Views, Timeout: r.PartTimeout}
 }
 
-// Part is the verdict on a part: one run, which is one measurement at one station, joined from its frames. A part that passes
-// several stations has a Part at each, and one more each time that it is measured again. The zero value is not good.
+// Part is the verdict on a part: one run, which is one measurement at one station, joined from its frames. A part that
+// passes several stations has a Part at each, and one more each time that it is measured again. The zero value is not
+// good.
 type Part struct {
 	ID     ResultID // the result id of the run's first frame
 	Number int64    // rises in the order of recording
@@ -41,14 +43,15 @@ type Part struct {
 	RecipeRevision          int
 	OtherRecipe             string // a further frame was judged by this one
 
-	Verdict  Verdict     // the most careful of its frames; a missing view counts as UNDETERMINED
-	Complete bool        // every view that was asked for is there
-	Closed   bool        // it is not complete, and no more is waited for
-	Restored bool        // the run began before a restore and was not released; set for the interlock only
-	Replaced bool        // another run decides: a later one, or a worse one that may be later
-	InDoubt  string      // why a node may know better than the shared database, with the remedy; set for the interlock only
-	Asked    []string    // the views that the frames' recipes ask for
-	Views    []ViewTally // those that are there, in the order of their coming
+	Verdict  Verdict // the most careful of its frames; a missing view counts as UNDETERMINED
+	Complete bool    // every view that was asked for is there
+	Closed   bool    // it is not complete, and no more is waited for
+	Restored bool    // the run began before a restore and was not released; set for the interlock only
+	Replaced bool    // another run decides: a later one, or a worse one that may be later
+	// why a node may know better than the shared database, with the remedy; set for the interlock only
+	InDoubt string
+	Asked   []string    // the views that the frames' recipes ask for
+	Views   []ViewTally // those that are there, in the order of their coming
 
 	First, Last time.Time // when the first and the last of its frames were received
 	Until       time.Time // frames that name no run join it until then
@@ -56,7 +59,8 @@ type Part struct {
 	Order         RunOrder
 	SerialInDoubt bool // too many runs had this serial within RepeatWindow
 
-	// ClockSet is by how much the clock of Node was set since the run began, as far as somebody has looked: its times may be wrong by as much.
+	// ClockSet is by how much the clock of Node was set since the run began, as far as somebody has looked: its times
+	// may be wrong by as much.
 	ClockSet time.Duration
 
 	Revision uint64 // of its last change
@@ -159,8 +163,8 @@ func (p *Part) Frames() (n int) {
 	return n
 }
 
-// Tell reports whether others are to be told of a part that was before and is now p: when it is complete or closed, and again
-// when its verdict, its views or its serial changed, or it decides again.
+// Tell reports whether others are to be told of a part that was before and is now p: when it is complete or closed, and
+// again when its verdict, its views or its serial changed, or it decides again.
 func (p *Part) Tell(before Part) bool {
 	return (p.Complete || p.Closed) && len(p.Views) > 0 && (before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
 		p.Serial != before.Serial || before.Replaced && !p.Replaced)

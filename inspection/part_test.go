@@ -80,7 +80,8 @@ func TestMoreViewsThanAreToldApart(t *testing.T) {
 	}
 }
 
-// Nothing but a complete run of good frames that no other replaced may pass, and what is asked besides never makes a yes of a no.
+// Nothing but a complete run of good frames that no other replaced may pass, and what is asked besides never makes a
+// yes of a no.
 func TestMayPassSaysYesToGoodPartsAlone(t *testing.T) {
 	if (Passage{}).Yes || MayPass(nil, PassageTerms{}).Yes || MayPass(&Part{}, PassageTerms{}).Yes {
 		t.Fatal("nothing is known, and the part may pass")

@@ -12,8 +12,9 @@ type Query struct {
 	Verdicts                       []Verdict // effective verdicts
 	From, To                       time.Time // by time of receipt, From inclusive, To exclusive
 	Simulated                      SimulatedFilter
-	Open                           bool     // only those on which a person has still to decide, see the function Open
-	Lines                          []string `json:",omitempty"` // only of these lines, which are what a caller may see; none: all
+	Open                           bool // only those on which a person has still to decide, see the function Open
+	// only of these lines, which are what a caller may see; none: all
+	Lines []string `json:",omitempty"`
 
 	Ascending bool   // oldest first; newest first otherwise
 	Limit     int    // page size, 1..1000; 0 means DefaultLimit

@@ -2,8 +2,8 @@ package inspection
 
 import "time"
 
-// Recipe is a product's settings at one revision: which model judges, what counts as a defect, and what to do when nobody
-// judged. It is read-only once parsed (package inspection/recipe) and may be shared by goroutines.
+// Recipe is a product's settings at one revision: which model judges, what counts as a defect, and what to do when
+// nobody judged. It is read-only once parsed (package inspection/recipe) and may be shared by goroutines.
 type Recipe struct {
 	Name     string
 	Revision int
@@ -67,7 +67,8 @@ func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align
 
 // ReferenceSpec is the recipe's set of defect-free templates.
 type ReferenceSpec struct {
-	Templates  map[string]Template // by reference key (the file's name without its ending); empty: the model takes no template
+	// by reference key (the file's name without its ending); empty: the model takes no template
+	Templates  map[string]Template
 	Align      Align
 	MaxShiftPx float64 // a frame shifted further, in pixels of the frame, is refused with ReasonAlignment
 }
@@ -83,11 +84,12 @@ type Template struct {
 
 // ImageLimits are what a picture must meet before a model's word on it counts. A nil bound does not limit.
 type ImageLimits struct {
-	Size             map[string]Size // by view; "*" stands for every other view; absent: any, unless the recipe says something in pixels
-	MinMean, MaxMean *float64        // grey mean, 0..255
-	MinContrast      *float64        // grey standard deviation, 0..255
-	MinSharpness     *float64        // variance of the Laplacian of the grey picture
-	RefuseRepeated   bool            // refuse a picture identical to the same camera's frame before
+	// by view; "*" stands for every other view; absent: any, unless the recipe says something in pixels
+	Size             map[string]Size
+	MinMean, MaxMean *float64 // grey mean, 0..255
+	MinContrast      *float64 // grey standard deviation, 0..255
+	MinSharpness     *float64 // variance of the Laplacian of the grey picture
+	RefuseRepeated   bool     // refuse a picture identical to the same camera's frame before
 }
 
 // Tiling says how a large picture is cut into samples. The zero value: it is not, the model sees every picture whole.

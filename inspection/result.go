@@ -45,12 +45,14 @@ type ImageInfo struct {
 	Width       int         `json:"width,omitempty"`
 	Height      int         `json:"height,omitempty"`
 	Stride      int         `json:"stride,omitempty"`
-	Size        int64       `json:"size"`             // bytes as received
-	XXH128      string      `json:"xxh128,omitempty"` // of those bytes, in 32 hexadecimal digits; tells a repeat from another image
-	SHA256      string      `json:"sha256,omitempty"` // of those bytes, in 64 hexadecimal digits, once they were kept; proves the file
-	Ref         string      `json:"ref,omitempty"`    // where the store keeps them; opaque
-	Node        string      `json:"node,omitempty"`   // that holds the file, with a shared database; else empty
-	State       ImageState  `json:"state"`
+	Size        int64       `json:"size"` // bytes as received
+	// of those bytes, in 32 hexadecimal digits; tells a repeat from another image
+	XXH128 string `json:"xxh128,omitempty"`
+	// of those bytes, in 64 hexadecimal digits, once they were kept; proves the file
+	SHA256 string     `json:"sha256,omitempty"`
+	Ref    string     `json:"ref,omitempty"`  // where the store keeps them; opaque
+	Node   string     `json:"node,omitempty"` // that holds the file, with a shared database; else empty
+	State  ImageState `json:"state"`
 }
 
 // Announcement is a verdict that left for the line: the desk's reply, or what the camera itself told the gate.
@@ -134,7 +136,8 @@ type Result struct {
 	Number       int64     // rises in the order of recording
 }
 
-// Primary returns the judgement that the desk recorded first, and the zero Judgement (UNDETERMINED) where there is none.
+// Primary returns the judgement that the desk recorded first, and the zero Judgement (UNDETERMINED) where there is
+// none.
 func (r Result) Primary() Judgement {
 	if len(r.Judgements) == 0 {
 		return Judgement{}

@@ -24,8 +24,8 @@ func (r *Recipe) SizeOf(view string) (Size, bool) {
 	return s, ok
 }
 
-// InPixels names the keys by which the recipe says something that holds for one size of pictures of a view alone. A limit on
-// the shift is not among them: it comes with templates, which have a size.
+// InPixels names the keys by which the recipe says something that holds for one size of pictures of a view alone. A
+// limit on the shift is not among them: it comes with templates, which have a size.
 func (r *Recipe) InPixels(view string) []string {
 	var said []string
 	add := func(is bool, key string) {
@@ -41,8 +41,8 @@ func (r *Recipe) InPixels(view string) []string {
 	return said
 }
 
-// Unsized returns the views for which the recipe says something in pixels and not for which size of picture; "" stands for
-// frames without a view. A recipe with templates has none: its pictures have their size.
+// Unsized returns the views for which the recipe says something in pixels and not for which size of picture; "" stands
+// for frames without a view. A recipe with templates has none: its pictures have their size.
 func (r *Recipe) Unsized() []string {
 	if _, all := r.Image.Size["*"]; all || len(r.Reference.Templates) > 0 {
 		return nil
@@ -99,7 +99,8 @@ func sizeLine(sizes map[string]Size) string {
 }
 
 // lookAtSize refuses a picture of another size than the recipe is for, and one where nobody said which size that is. It
-// reports whether defects may be called in it: where the size is unknown they are, for that can fail a part and pass none.
+// reports whether defects may be called in it: where the size is unknown they are, for that can fail a part and pass
+// none.
 func (c *court) lookAtSize(o Observation) bool {
 	if o.Facts == nil { // which is refused already
 		return true

@@ -2,8 +2,8 @@ package inspection
 
 import "fmt"
 
-// Verdict is what the line is told about a frame or a part. The zero value is Undetermined: nobody judged it, and a line
-// must treat it as not good.
+// Verdict is what the line is told about a frame or a part. The zero value is Undetermined: nobody judged it, and a
+// line must treat it as not good.
 type Verdict uint8
 
 // The verdicts. Other systems call them OK, NG or REJECT, HOLD, and NOT_INSPECTED.

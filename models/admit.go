@@ -12,11 +12,12 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// MaxGraph is the most bytes that a graph may have, 1 GiB. ONNX itself ends at 2 GiB, and a node holds a graph in memory
-// while it checks and loads it.
+// MaxGraph is the most bytes that a graph may have, 1 GiB. ONNX itself ends at 2 GiB, and a node holds a graph in
+// memory while it checks and loads it.
 const MaxGraph = 1 << 30
 
-// What ONNX Runtime 1.31 loads: the newest version of the file format, and of each domain that has operators of its own.
+// What ONNX Runtime 1.31 loads: the newest version of the file format, and of each domain that has operators of its
+// own.
 const maxIR = 13
 
 var maxOpset = map[string]int64{"": 26, "ai.onnx.ml": 5, "com.microsoft": 1}
@@ -54,9 +55,10 @@ var contrib = strings.Fields(`
 	WhisperBeamSearch WordConvEmbedding`)
 
 // CheckGraph reads the bytes of a model.onnx and refuses a graph that no node takes, whatever its manifest: one above
-// MaxGraph, one that keeps tensors in other files, that needs operators which ONNX Runtime does not have or a newer ONNX Runtime, or
-// that has no picture input. Graphs within graphs count. It runs nothing. The error wraps inspection.ErrInvalid and
-// lists everything, one per line, each with its remedy. The answer is what the graph says of itself.
+// MaxGraph, one that keeps tensors in other files, that needs operators which ONNX Runtime does not have or a newer
+// ONNX Runtime, or that has no picture input. Graphs within graphs count. It runs nothing. The error wraps
+// inspection.ErrInvalid and lists everything, one per line, each with its remedy. The answer is what the graph says of
+// itself.
 func CheckGraph(graph []byte) (*onnx.Model, error) {
 	if err := CheckGraphSize(int64(len(graph))); err != nil {
 		return nil, err
@@ -115,8 +117,9 @@ func unknownOperators(m *onnx.Model) error {
 	return fmt.Errorf("operators that ONNX Runtime does not have: %s: export with standard operators alone, without plug-ins of another runtime", shorten(names))
 }
 
-// ReadOneFile reads a graph and refuses one that keeps tensors in other files, whose paths the runtime would follow wherever they
-// lead. It is what of CheckGraph a node asks again before it loads. The error wraps inspection.ErrInvalid.
+// ReadOneFile reads a graph and refuses one that keeps tensors in other files, whose paths the runtime would follow
+// wherever they lead. It is what of CheckGraph a node asks again before it loads. The error wraps
+// inspection.ErrInvalid.
 func ReadOneFile(graph []byte) (*onnx.Model, error) {
 	m, err := onnx.Read(graph)
 	if err != nil {
@@ -167,8 +170,8 @@ func shorten(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// InfoOf returns what the graph says of itself as Manifest.Check takes it. Shapes that the file leaves out are nil; ONNX
-// Runtime may know more of them once it has loaded the graph.
+// InfoOf returns what the graph says of itself as Manifest.Check takes it. Shapes that the file leaves out are nil;
+// ONNX Runtime may know more of them once it has loaded the graph.
 func InfoOf(m *onnx.Model) GraphInfo {
 	return GraphInfo{Inputs: infos(m.Inputs), Outputs: infos(m.Outputs), LargestBatch: LargestBatch(m.Metadata), OneScale: OneScale(m)}
 }

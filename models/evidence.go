@@ -4,9 +4,11 @@ import "slices"
 
 // The decoders of models that give no boxes. H and W are open: a map is spread evenly over the whole input.
 const (
-	DecoderClassifier   = "classifier"   // scores [N,C], see Activation
-	DecoderSegmentation = "segmentation" // scores [N,C,H,W] (C+1 with a background class), see Activation; or labels [N,H,W] or [N,1,H,W]
-	DecoderAnomaly      = "anomaly"      // map and mask [N,1,H,W] or [N,H,W]; score and label [N] or [N,1]: as anomalib names them
+	DecoderClassifier = "classifier" // scores [N,C], see Activation
+	// scores [N,C,H,W] (C+1 with a background class), see Activation; or labels [N,H,W] or [N,1,H,W]
+	DecoderSegmentation = "segmentation"
+	// map and mask [N,1,H,W] or [N,H,W]; score and label [N] or [N,1]: as anomalib names them
+	DecoderAnomaly = "anomaly"
 )
 
 // The roles of their tensors beyond those that box decoders have.
@@ -25,14 +27,15 @@ const (
 )
 
 // Normalization is what anomalib 1 writes into metadata.json beside a graph whose scores are raw. A raw score s becomes
-// (s - threshold) / (max - min) + 0.5, cut to 0..1: the threshold of the picture's score is image_threshold, that of the map
-// pixel_threshold. All are finite, and each max above its min.
+// (s - threshold) / (max - min) + 0.5, cut to 0..1: the threshold of the picture's score is image_threshold, that of
+// the map pixel_threshold. All are finite, and each max above its min.
 type Normalization struct {
 	ImageThreshold float64 `yaml:"image_threshold"` // required
 	PredScoresMin  float64 `yaml:"pred_scores.min"` // required
 	PredScoresMax  float64 `yaml:"pred_scores.max"` // required
 
-	PixelThreshold float64 `yaml:"pixel_threshold"`  // these three: required with the role map, and not to be given without it
+	// these three: required with the role map, and not to be given without it
+	PixelThreshold float64 `yaml:"pixel_threshold"`
 	MapsMin        float64 `yaml:"anomaly_maps.min"` //
 	MapsMax        float64 `yaml:"anomaly_maps.max"` //
 }
@@ -56,7 +59,8 @@ func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
 	return nil
 }
 
-// evidenceLayout is layoutOf for the decoders here. What has no effect beside the roles that are named is left out of it.
+// evidenceLayout is layoutOf for the decoders here. What has no effect beside the roles that are named is left out of
+// it.
 func evidenceLayout(out Output) layout {
 	named := func(role string) bool { return out.Tensors[role] != "" }
 	switch out.Decoder {
@@ -114,8 +118,8 @@ func (d *document) validateTask(m *Manifest) {
 	}
 }
 
-// validateEvidence checks what only the decoders here ask for, and fills in what is left out. fields are those of output that
-// have an effect.
+// validateEvidence checks what only the decoders here ask for, and fills in what is left out. fields are those of
+// output that have an effect.
 func (d *document) validateEvidence(m *Manifest, fields []string) {
 	out := &m.Output
 	for _, f := range []string{fieldRegionAt, fieldMinRegion, fieldNormalization} {
@@ -153,7 +157,8 @@ func (d *document) validateEvidence(m *Manifest, fields []string) {
 	}
 }
 
-// validateRoles checks that the roles that may be left out are not left out all, and the labels that an anomaly model may have.
+// validateRoles checks that the roles that may be left out are not left out all, and the labels that an anomaly model
+// may have.
 func (d *document) validateRoles(m *Manifest) {
 	named := func(role string) bool { return m.Output.Tensors[role] != "" }
 	switch m.Output.Decoder {
@@ -171,9 +176,9 @@ func (d *document) validateRoles(m *Manifest) {
 	}
 }
 
-// validateRegionAt checks the score from which a pixel belongs to a region. It is 0.5 where nothing else says so: where the
-// strongest class may be as weak as it likes and be the strongest all the same. Of scores that the graph made ready nobody
-// but the manifest knows which.
+// validateRegionAt checks the score from which a pixel belongs to a region. It is 0.5 where nothing else says so: where
+// the strongest class may be as weak as it likes and be the strongest all the same. Of scores that the graph made ready
+// nobody but the manifest knows which.
 func (d *document) validateRegionAt(out *Output, channels int) {
 	half := out.Decoder == DecoderAnomaly || out.Activation == ActivationSigmoid || channels == 1
 	if !half && out.Activation == ActivationNone && out.Background == nil && !d.given(fieldRegionAt) {

@@ -36,8 +36,8 @@ func TestManifestsFitTheirGraphs(t *testing.T) {
 	}
 }
 
-// TestExampleRecipesFitTheirManifests: a recipe that rules a label the model does not have, or asks for candidates below
-// the decoder's floor, would be a bad example.
+// TestExampleRecipesFitTheirManifests: a recipe that rules a label the model does not have, or asks for candidates
+// below the decoder's floor, would be a bad example.
 func TestExampleRecipesFitTheirManifests(t *testing.T) {
 	files, err := filepath.Glob("examples/*/recipe.yaml")
 	if err != nil || len(files) != 2 {

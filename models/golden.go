@@ -11,7 +11,8 @@ import (
 
 // Golden names pictures whose answers are known. A version that gives others on this device does not judge.
 type Golden struct {
-	ReportAt  float64         `yaml:"report_at"` // candidates below are not compared; left out: output.score_floor and tolerance.score together
+	// candidates below are not compared; left out: output.score_floor and tolerance.score together
+	ReportAt  float64         `yaml:"report_at"`
 	Tolerance Tolerance       `yaml:"tolerance"` // what an answer may differ by
 	Pictures  []GoldenPicture `yaml:"pictures"`  // at most 16
 }
@@ -53,8 +54,8 @@ const (
 	maxGoldenFile     = 8 << 20 // bytes
 )
 
-// Files returns the paths of all files of the version, within its folder: the graph, the manifest, the variants, and the
-// golden set, each once.
+// Files returns the paths of all files of the version, within its folder: the graph, the manifest, the variants, and
+// the golden set, each once.
 func (m Manifest) Files() []string {
 	names := []string{GraphFile, ManifestFile}
 	for _, v := range m.Variants {
@@ -209,8 +210,8 @@ func (g Golden) Text() string {
 // quoted writes text as YAML takes it between single quotes, as it is.
 func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// Without returns a manifest's text without some of its sections, such as golden and variants, each of which is taken to end
-// where the next line begins that is neither indented nor empty.
+// Without returns a manifest's text without some of its sections, such as golden and variants, each of which is taken
+// to end where the next line begins that is neither indented nor empty.
 func Without(text []byte, sections ...string) []byte {
 	var out []byte
 	inside := false

@@ -14,9 +14,11 @@ import (
 
 // TensorInfo is one input or output of a graph as its runtime reports it.
 type TensorInfo struct {
-	Name  string
-	Type  string  // element type as a manifest writes it: float32, uint8, float16, int64 and so on
-	Shape []int64 // negative (or 0) where the axis is dynamic or symbolic; nil where nothing is said of the axes, unlike that of a scalar
+	Name string
+	Type string // element type as a manifest writes it: float32, uint8, float16, int64 and so on
+	// negative (or 0) where the axis is dynamic or symbolic; nil where nothing is said of the axes, unlike that of a
+	// scalar
+	Shape []int64
 }
 
 // GraphInfo is what a loaded graph says of itself. Inputs are those without which it does not run: an input that only
@@ -28,14 +30,15 @@ type GraphInfo struct {
 	OneScale     bool // of all pictures of a batch, as OneScale returns it
 }
 
-// openBatch reports whether an input takes batches of any size. One that takes a batch of 1 alone is run for each picture.
+// openBatch reports whether an input takes batches of any size. One that takes a batch of 1 alone is run for each
+// picture.
 func (g GraphInfo) openBatch() bool {
 	return slices.ContainsFunc(g.Inputs, func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] < 1 })
 }
 
-// LargestBatch returns the most pictures that a graph answers for together, by its metadata; 0 where they say nothing of that.
-// Ultralytics' exports with nms=True loop over the pictures, and the loop is unrolled for the batch of the export: in what lies beyond
-// nothing is found, without an error, though the batch of the input is open.
+// LargestBatch returns the most pictures that a graph answers for together, by its metadata; 0 where they say nothing
+// of that. Ultralytics' exports with nms=True loop over the pictures, and the loop is unrolled for the batch of the
+// export: in what lies beyond nothing is found, without an error, though the batch of the input is open.
 func LargestBatch(metadata map[string]string) int {
 	if !strings.Contains(metadata["args"], "'nms': True") {
 		return 0
@@ -47,8 +50,8 @@ func LargestBatch(metadata map[string]string) int {
 	return max(n, 1)
 }
 
-// OneScale reports whether a graph makes the scale of its 8-bit numbers while it runs, as those of ONNX Runtime's quantize_dynamic do.
-// All pictures of a batch share it: beside a bright part, the scratch on a dark one is lost.
+// OneScale reports whether a graph makes the scale of its 8-bit numbers while it runs, as those of ONNX Runtime's
+// quantize_dynamic do. All pictures of a batch share it: beside a bright part, the scratch on a dark one is lost.
 func OneScale(m *onnx.Model) bool {
 	return m.Uses("DynamicQuantizeLinear") || slices.Contains(m.Operators, onnx.Operator{Domain: "com.microsoft", Name: "DynamicQuantizeMatMul"})
 }
@@ -192,8 +195,8 @@ func fits(want, shape []int64) bool {
 	return true
 }
 
-// output compares what the graph declares of an output. That it does not say how many axes there are is no disagreement: the
-// output itself will show.
+// output compares what the graph declares of an output. That it does not say how many axes there are is no
+// disagreement: the output itself will show.
 func (c *comparison) output(m Manifest, role string, axes []Axis, all []TensorInfo) {
 	field := "output.tensors." + role
 	t, ok := c.tensor(field, "output", m.Output.Tensors[role], all)
@@ -225,8 +228,8 @@ func ranks(axes []Axis) string {
 	return fmt.Sprintf("%d or %d", len(least), len(axes))
 }
 
-// NoAxes is the error for an output that turned out to have no axes when the graph was run, whatever it declares. It wraps
-// inspection.ErrModelOutput.
+// NoAxes is the error for an output that turned out to have no axes when the graph was run, whatever it declares. It
+// wraps inspection.ErrModelOutput.
 func (m Manifest) NoAxes(output string) error {
 	for role, axes := range m.OutputAxes() {
 		if m.Output.Tensors[role] == output {
@@ -237,8 +240,8 @@ func (m Manifest) NoAxes(output string) error {
 	return fmt.Errorf("%w: output %q has 0 axes", inspection.ErrModelOutput, output)
 }
 
-// readable are the element types of outputs that can be read. Each value becomes a float32, so whole numbers are exact below
-// 2^24.
+// readable are the element types of outputs that can be read. Each value becomes a float32, so whole numbers are exact
+// below 2^24.
 func readable() []TensorType {
 	return []TensorType{Float32, Float16, Float64, Int64, Int32, Uint8, Bool}
 }
@@ -272,8 +275,8 @@ func (c *comparison) axis(want Axis, kind string, t TensorInfo, i int) {
 	}
 }
 
-// batch compares a fixed batch of an input with the batch sizes that the manifest asks for. One of 1 is no disagreement:
-// samples are then run one by one.
+// batch compares a fixed batch of an input with the batch sizes that the manifest asks for. One of 1 is no
+// disagreement: samples are then run one by one.
 func (c *comparison) batch(m Manifest, t TensorInfo) {
 	n := t.Shape[0]
 	if n > 1 && slices.ContainsFunc(m.BatchSizes, func(b int) bool { return int64(b) != n }) {

@@ -3,20 +3,26 @@ package models
 // Manifest is a model version's model.yaml: everything about a graph that its file cannot say. Field comments give the
 // YAML key, the effect, and what leaving it out means. ParseManifest makes one, with what is left out filled in.
 type Manifest struct {
-	Task        Task       `yaml:"task"`        // detect, classify, anomaly or segment; required
-	Description string     `yaml:"description"` // one line for people
-	License     string     `yaml:"license"`     // of the weights, for people
-	Inputs      []Input    `yaml:"inputs"`      // the picture inputs, as the graph names them; required. Boxes are in pixels of the first
-	Constants   []Constant `yaml:"constants"`   // the graph's inputs that are no pictures, with what they are fed; left out: none
-	Output      Output     `yaml:"output"`      // how outputs become candidates; required
-	Labels      []string   `yaml:"labels"`      // class names in the order of the graph's class axis; required
-	NMS         NMS        `yaml:"nms"`         // non-maximum suppression; left out: none
-	MadeFor     MadeFor    `yaml:"made_for"`    // which pictures the model knows, where it compares with a template; left out: see its fields
-	Lighting    Lighting   `yaml:"lighting"`    // of the training images; other lighting is reported; left out: unchecked
-	BatchSizes  []int      `yaml:"batch_sizes"` // tensor batches to prepare and warm, ascending; left out: [1]
-	Providers   []Provider `yaml:"providers"`   // execution providers in the order of preference; left out: [cpu]
-	Variants    []Variant  `yaml:"variants"`    // other graphs of this version, which are used where they are faster; left out: none
-	Golden      Golden     `yaml:"golden"`      // pictures with known answers, which are asked for whenever the version is loaded; left out: none
+	Task        Task   `yaml:"task"`        // detect, classify, anomaly or segment; required
+	Description string `yaml:"description"` // one line for people
+	License     string `yaml:"license"`     // of the weights, for people
+	// the picture inputs, as the graph names them; required. Boxes are in pixels of the first
+	Inputs []Input `yaml:"inputs"`
+	// the graph's inputs that are no pictures, with what they are fed; left out: none
+	Constants []Constant `yaml:"constants"`
+	Output    Output     `yaml:"output"` // how outputs become candidates; required
+	Labels    []string   `yaml:"labels"` // class names in the order of the graph's class axis; required
+	NMS       NMS        `yaml:"nms"`    // non-maximum suppression; left out: none
+	// which pictures the model knows, where it compares with a template; left out: see its fields
+	MadeFor MadeFor `yaml:"made_for"`
+	// of the training images; other lighting is reported; left out: unchecked
+	Lighting   Lighting   `yaml:"lighting"`
+	BatchSizes []int      `yaml:"batch_sizes"` // tensor batches to prepare and warm, ascending; left out: [1]
+	Providers  []Provider `yaml:"providers"`   // execution providers in the order of preference; left out: [cpu]
+	// other graphs of this version, which are used where they are faster; left out: none
+	Variants []Variant `yaml:"variants"`
+	// pictures with known answers, which are asked for whenever the version is loaded; left out: none
+	Golden Golden `yaml:"golden"`
 }
 
 // DefaultVariant is the name of GraphFile among the graphs of a version.
@@ -50,8 +56,8 @@ const (
 )
 
 // Input describes one picture input of the graph. A pixel value v (0..255, after resize) becomes
-// (v*scale - mean) / std; the channels of source "difference" are those of the frame minus those of the reference, after
-// that. The channel order of the tensor is: for each source, for each component of color.
+// (v*scale - mean) / std; the channels of source "difference" are those of the frame minus those of the reference,
+// after that. The channel order of the tensor is: for each source, for each component of color.
 type Input struct {
 	Name          string        `yaml:"name"`          // the graph's input name; required
 	Layout        Layout        `yaml:"layout"`        // NCHW or NHWC; required
@@ -66,8 +72,10 @@ type Input struct {
 	Anchor        Anchor        `yaml:"anchor"`        // letterbox: top-left or center; left out: center
 	Pad           float64       `yaml:"pad"`           // letterbox: pixel value of the border, 0..255; left out: 0
 	Scale         float64       `yaml:"scale"`         // left out: 1
-	Mean          []float64     `yaml:"mean"`          // one, or one per component of color; left out: 0. Parsed: one per component
-	Std           []float64     `yaml:"std"`           // one, or one per component of color; left out: 1. Parsed: one per component
+	// one, or one per component of color; left out: 0. Parsed: one per component
+	Mean []float64 `yaml:"mean"`
+	// one, or one per component of color; left out: 1. Parsed: one per component
+	Std []float64 `yaml:"std"`
 }
 
 // Layout is the order of a picture tensor's axes.
@@ -135,8 +143,9 @@ type Resize string
 
 // The ways to resize.
 const (
-	Letterbox  Resize = "letterbox" // keep the aspect ratio, fill the border with Pad
-	Crop       Resize = "crop"      // keep the aspect ratio, cut the middle out: what lies beyond is not seen; TaskClassify alone
+	Letterbox Resize = "letterbox" // keep the aspect ratio, fill the border with Pad
+	// keep the aspect ratio, cut the middle out: what lies beyond is not seen; TaskClassify alone
+	Crop       Resize = "crop"
 	Stretch    Resize = "stretch"
 	ResizeNone Resize = "none" // the frame must have the input's size, else it is refused
 )
@@ -148,7 +157,8 @@ type Interpolation string
 const (
 	Antialias Interpolation = "antialias" // as Pillow's BILINEAR and torchvision's with antialias: every pixel counts
 	Area      Interpolation = "area"      // the mean of what a pixel of the input covers
-	Linear    Interpolation = "linear"    // as OpenCV's INTER_LINEAR: the nearest two on each axis, and what lies between is not seen
+	// as OpenCV's INTER_LINEAR: the nearest two on each axis, and what lies between is not seen
+	Linear Interpolation = "linear"
 )
 
 // Anchor says where a letterboxed picture lies.
@@ -173,8 +183,9 @@ func (in Input) NeedsReference() bool {
 	return false
 }
 
-// Constant is an input of the graph that is no picture, such as the size to which RT-DETR scales its boxes. Every sample gets
-// the same values: a graph whose input has two axes gets them once for each sample, one whose input has one axis once.
+// Constant is an input of the graph that is no picture, such as the size to which RT-DETR scales its boxes. Every
+// sample gets the same values: a graph whose input has two axes gets them once for each sample, one whose input has one
+// axis once.
 type Constant struct {
 	Name   string     `yaml:"name"`   // the graph's input name; required
 	Type   TensorType `yaml:"type"`   // float32, float64, int64, int32, uint8 or bool; required
@@ -183,32 +194,48 @@ type Constant struct {
 
 // Output says how the graph's outputs become candidates.
 type Output struct {
-	Decoder       string            `yaml:"decoder"`       // the layout of the outputs, such as yolov8; required
-	Tensors       map[string]string `yaml:"tensors"`       // the decoder's roles (such as scores, boxes, output) to the graph's output names; required
-	Strides       []int             `yaml:"strides"`       // px per cell, one for each level, in the graph's order; required by peak-grid (one) and yolox
-	BoxFormat     string            `yaml:"box_format"`    // ssd, detections: xyxy, yxyx or cxcywh; left out: xyxy
-	BoxUnit       string            `yaml:"box_unit"`      // ssd, detections: normalized (0..1 of the input) or pixel; left out: normalized
-	Background    *int              `yaml:"background"`    // ssd, rfdetr, segmentation: index of the class that means nothing, if the graph has one; not counted in Labels
-	Activation    string            `yaml:"activation"`    // rfdetr, classifier, segmentation with scores: what makes scores of the graph's numbers: none, softmax or sigmoid; required there
-	LabelOffset   int               `yaml:"label_offset"`  // detections: the graph's number of the first label, 0 or 1; left out: 0
-	RegionAt      float64           `yaml:"region_at"`     // segmentation with scores, anomaly: score from which a pixel belongs to a region; left out: 0.5, and 0 where a segmentation's classes share one total; required where nobody can know whether they do
-	MinRegion     int               `yaml:"min_region"`    // segmentation, anomaly: regions of fewer px of the map are left out; left out: 1
-	Normalization *Normalization    `yaml:"normalization"` // anomaly: how anomalib 1's raw scores become scores; left out: the graph does it
-	ScoreFloor    float64           `yaml:"score_floor"`   // candidates below are never decoded, above 0 and below 1; left out: 0.01. A recipe's report_at may not lie below
+	Decoder string `yaml:"decoder"` // the layout of the outputs, such as yolov8; required
+	// the decoder's roles (such as scores, boxes, output) to the graph's output names; required
+	Tensors map[string]string `yaml:"tensors"`
+	// px per cell, one for each level, in the graph's order; required by peak-grid (one) and yolox
+	Strides   []int  `yaml:"strides"`
+	BoxFormat string `yaml:"box_format"` // ssd, detections: xyxy, yxyx or cxcywh; left out: xyxy
+	// ssd, detections: normalized (0..1 of the input) or pixel; left out: normalized
+	BoxUnit string `yaml:"box_unit"`
+	// ssd, rfdetr, segmentation: index of the class that means nothing, if the graph has one; not counted in Labels
+	Background *int `yaml:"background"`
+	// rfdetr, classifier, segmentation with scores: what makes scores of the graph's numbers: none, softmax or sigmoid;
+	// required there
+	Activation string `yaml:"activation"`
+	// detections: the graph's number of the first label, 0 or 1; left out: 0
+	LabelOffset int `yaml:"label_offset"`
+	// segmentation with scores, anomaly: score from which a pixel belongs to a region; left out: 0.5, and 0 where a
+	// segmentation's classes share one total; required where nobody can know whether they do
+	RegionAt float64 `yaml:"region_at"`
+	// segmentation, anomaly: regions of fewer px of the map are left out; left out: 1
+	MinRegion int `yaml:"min_region"`
+	// anomaly: how anomalib 1's raw scores become scores; left out: the graph does it
+	Normalization *Normalization `yaml:"normalization"`
+	// candidates below are never decoded, above 0 and below 1; left out: 0.01. A recipe's report_at may not lie below
+	ScoreFloor float64 `yaml:"score_floor"`
 }
 
-// NMS is non-maximum suppression over decoded candidates, per class unless said otherwise. It keeps the highest score and
-// drops what overlaps it by more than IoU.
+// NMS is non-maximum suppression over decoded candidates, per class unless said otherwise. It keeps the highest score
+// and drops what overlaps it by more than IoU.
 type NMS struct {
 	IoU           float64 `yaml:"iou"`            // 0: no suppression
 	ClassAgnostic bool    `yaml:"class_agnostic"` // across classes too
 }
 
-// MadeFor bounds the pictures that a model which compares with a template has an opinion on. One that was trained on boards finds
-// no fault in a bottle, whatever is wrong with it.
+// MadeFor bounds the pictures that a model which compares with a template has an opinion on. One that was trained on
+// boards finds no fault in a bottle, whatever is wrong with it.
 type MadeFor struct {
-	MinContrast   float64 `yaml:"min_contrast"`   // grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused; left out: 0
-	MaxDifference float64 `yaml:"max_difference"` // share of a frame that may differ from its template, above 0, at most 1; beyond it the frame is UNDETERMINED; left out: 0.5
+	// grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused;
+	// left out: 0
+	MinContrast float64 `yaml:"min_contrast"`
+	// share of a frame that may differ from its template, above 0, at most 1; beyond it the frame is UNDETERMINED; left
+	// out: 0.5
+	MaxDifference float64 `yaml:"max_difference"`
 	// MinSimilarity is the least structural similarity of a frame and its template, 0..1; below it the frame is
 	// UNDETERMINED. Left out: 0.6, or 0 where MaxDifference is 1.
 	MinSimilarity float64 `yaml:"min_similarity"`

@@ -292,8 +292,8 @@ func TestChannels(t *testing.T) {
 	}
 }
 
-// FuzzManifest: whatever the bytes, ParseManifest returns an error that names the file and a line, or a manifest that an
-// engine can build on.
+// FuzzManifest: whatever the bytes, ParseManifest returns an error that names the file and a line, or a manifest that
+// an engine can build on.
 func FuzzManifest(f *testing.F) {
 	f.Add([]byte(minimal))
 	f.Add([]byte(strings.Replace(minimal, "output:\n  decoder: ssd\n  tensors: {scores: s, boxes: b}", "constants: [{name: n, type: bool, values: [1]}]\noutput: {decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, label_offset: 1}", 1)))

@@ -14,8 +14,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Model is one version of one model: a graph, the manifest beside it, and other graphs that it lists. It holds no graph bytes and is read-only, so
-// goroutines may share it.
+// Model is one version of one model: a graph, the manifest beside it, and other graphs that it lists. It holds no graph
+// bytes and is read-only, so goroutines may share it.
 type Model struct {
 	Ref      inspection.ModelRef
 	Manifest Manifest
@@ -60,9 +60,9 @@ func (m *Model) GraphPath() string { return path.Join(m.root.Name, m.dir, GraphF
 // Graph reads model.onnx; see VariantGraph.
 func (m *Model) Graph() ([]byte, error) { return m.VariantGraph(DefaultVariant) }
 
-// VariantGraph reads the graph of a variant; "" is DefaultVariant. It checks that all files of the version still have the
-// digest that the repository took when it was opened. A changed or damaged file, or a variant that the manifest does not
-// list, is an error that wraps inspection.ErrInvalid. The bytes are the caller's.
+// VariantGraph reads the graph of a variant; "" is DefaultVariant. It checks that all files of the version still have
+// the digest that the repository took when it was opened. A changed or damaged file, or a variant that the manifest
+// does not list, is an error that wraps inspection.ErrInvalid. The bytes are the caller's.
 func (m *Model) VariantGraph(variant string) ([]byte, error) {
 	want := GraphFile
 	if variant != "" && variant != DefaultVariant {
@@ -75,8 +75,8 @@ func (m *Model) VariantGraph(variant string) ([]byte, error) {
 	return m.File(want)
 }
 
-// File reads a file of the version by its path, one of Manifest.Files. It checks what VariantGraph does. The bytes are the
-// caller's.
+// File reads a file of the version by its path, one of Manifest.Files. It checks what VariantGraph does. The bytes are
+// the caller's.
 func (m *Model) File(name string) ([]byte, error) {
 	files, err := m.files()
 	if err != nil {

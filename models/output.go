@@ -7,19 +7,23 @@ import (
 	"strings"
 )
 
-// The decoders, one for each output layout. N is the batch, C the number of labels, H and W the input's size in cells of
-// the stride, A the number of anchors, K of detections, M of mask prototypes. px are pixels of the first input.
+// The decoders, one for each output layout. N is the batch, C the number of labels, H and W the input's size in cells
+// of the stride, A the number of anchors, K of detections, M of mask prototypes. px are pixels of the first input.
 const (
-	DecoderPeakGrid   = "peak-grid"    // scores [N,C,H,W], zero but for peaks; boxes [N,4,H,W], x1 y1 x2 y2 in px
-	DecoderYOLOX      = "yolox"        // output [N,A,5+C]: cx cy w h as offsets to their cell, objectness, class scores
-	DecoderSSD        = "ssd"          // scores [N,A,C] (C+1 with a background class); boxes [N,A,4]
-	DecoderYOLOv5     = "yolov5"       // output [N,A,5+C]: cx cy w h in px, objectness, class scores; 5+C+M with prototypes
-	DecoderYOLOv8     = "yolov8"       // output [N,4+C,A]: cx cy w h in px, class scores; 4+C+M with prototypes
-	DecoderEnd2End    = "yolo-end2end" // output [N,K,6]: box, mostly x1 y1 x2 y2 in px, score, class; 6+M with prototypes
-	DecoderRTDETR     = "rtdetr"       // output [N,K,4+C]: cx cy w h of 0..1, class scores
-	DecoderRFDETR     = "rfdetr"       // boxes [N,K,4]: cx cy w h of 0..1; scores [N,K,C] (C+1 with a background class), see Activation
-	DecoderDetections = "detections"   // boxes [N,K,4]; scores [N,K]; labels [N,K]; count [N] of the rows that count. N may be missing
-	DecoderMMDeploy   = "mmdeploy"     // dets [N,K,5]: x1 y1 x2 y2 in px, score; labels [N,K]
+	DecoderPeakGrid = "peak-grid" // scores [N,C,H,W], zero but for peaks; boxes [N,4,H,W], x1 y1 x2 y2 in px
+	DecoderYOLOX    = "yolox"     // output [N,A,5+C]: cx cy w h as offsets to their cell, objectness, class scores
+	DecoderSSD      = "ssd"       // scores [N,A,C] (C+1 with a background class); boxes [N,A,4]
+	// output [N,A,5+C]: cx cy w h in px, objectness, class scores; 5+C+M with prototypes
+	DecoderYOLOv5 = "yolov5"
+	DecoderYOLOv8 = "yolov8" // output [N,4+C,A]: cx cy w h in px, class scores; 4+C+M with prototypes
+	// output [N,K,6]: box, mostly x1 y1 x2 y2 in px, score, class; 6+M with prototypes
+	DecoderEnd2End = "yolo-end2end"
+	DecoderRTDETR  = "rtdetr" // output [N,K,4+C]: cx cy w h of 0..1, class scores
+	// boxes [N,K,4]: cx cy w h of 0..1; scores [N,K,C] (C+1 with a background class), see Activation
+	DecoderRFDETR = "rfdetr"
+	// boxes [N,K,4]; scores [N,K]; labels [N,K]; count [N] of the rows that count. N may be missing
+	DecoderDetections = "detections"
+	DecoderMMDeploy   = "mmdeploy" // dets [N,K,5]: x1 y1 x2 y2 in px, score; labels [N,K]
 )
 
 // The roles that a decoder's tensors have.
@@ -108,8 +112,8 @@ func layoutOf(out Output) layout {
 	return evidenceLayout(out)
 }
 
-// Axis is what a manifest says of one axis of an output: its length, -1 where the manifest leaves it open, and the field
-// that the length follows from.
+// Axis is what a manifest says of one axis of an output: its length, -1 where the manifest leaves it open, and the
+// field that the length follows from.
 type Axis struct {
 	Size     int64
 	Field    string
@@ -126,13 +130,14 @@ func AxesOfRank(axes []Axis, rank int) ([]Axis, bool) {
 	return axes, rank == len(axes)
 }
 
-// Batched reports whether axis 0 of an output with so many axes is the batch. Where it is not, the output is of one sample.
+// Batched reports whether axis 0 of an output with so many axes is the batch. Where it is not, the output is of one
+// sample.
 func Batched(axes []Axis, rank int) bool {
 	return len(axes) > 0 && (rank == len(axes) || !axes[0].Optional)
 }
 
-// OutputAxes returns the axes of every output that the decoder reads, by role. Axis 0 is the batch and open. It is nil for
-// an unknown decoder. Strides must divide the input, as ParseManifest sees to.
+// OutputAxes returns the axes of every output that the decoder reads, by role. Axis 0 is the batch and open. It is nil
+// for an unknown decoder. Strides must divide the input, as ParseManifest sees to.
 func (m Manifest) OutputAxes() map[string][]Axis {
 	axes := m.allAxes()
 	maps.DeleteFunc(axes, func(role string, _ []Axis) bool { return m.Output.Tensors[role] == "" })
@@ -203,7 +208,8 @@ func prototypes(batch Axis) []Axis {
 	return []Axis{batch, open, open, open}
 }
 
-// RowSize is the count of numbers of a row of the output of a decoder that has prototypes, without the mask coefficients.
+// RowSize is the count of numbers of a row of the output of a decoder that has prototypes, without the mask
+// coefficients.
 func (m Manifest) RowSize() int {
 	switch m.Output.Decoder {
 	case DecoderYOLOv5:

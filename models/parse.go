@@ -17,13 +17,13 @@ import (
 // maxManifest bounds a model.yaml, in bytes. 80 labels take about one thousand.
 const maxManifest = 1 << 20
 
-// Unstated stands in a proposed manifest for a value that a person must state. ParseManifest refuses it wherever it stands
-// without quotes.
+// Unstated stands in a proposed manifest for a value that a person must state. ParseManifest refuses it wherever it
+// stands without quotes.
 const Unstated = "UNKNOWN"
 
-// ParseManifest reads and checks a model.yaml and fills in what is left out. file is the name under which errors speak of
-// it. The error wraps inspection.ErrInvalid and lists everything that is wrong, one per line, each with file, line, field
-// and remedy.
+// ParseManifest reads and checks a model.yaml and fills in what is left out. file is the name under which errors speak
+// of it. The error wraps inspection.ErrInvalid and lists everything that is wrong, one per line, each with file, line,
+// field and remedy.
 func ParseManifest(file string, data []byte) (Manifest, error) {
 	var m Manifest
 	d := document{file: file, lines: map[string]int{}}
@@ -39,8 +39,8 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 	return m, nil
 }
 
-// document is a manifest while it is read: where each field stands, and all that is wrong so far. A field is named by its
-// path, as in inputs[0].width; the document itself is "".
+// document is a manifest while it is read: where each field stands, and all that is wrong so far. A field is named by
+// its path, as in inputs[0].width; the document itself is "".
 type document struct {
 	file  string
 	lines map[string]int // the fields that are given

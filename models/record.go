@@ -27,12 +27,13 @@ const (
 
 // Activation is one recorded change of the active version of a model.
 type Activation struct {
-	Model      string    `json:"model"`
-	Act        Act       `json:"act"`
-	From       string    `json:"from"`        // the version before; empty: none was active
-	To         string    `json:"to"`          // empty: none is active
-	Digest     string    `json:"digest"`      // of To; empty: it was broken, or none
-	FromDigest string    `json:"from_digest"` // of From; empty: it was not known, or not recorded yet when this was written
+	Model  string `json:"model"`
+	Act    Act    `json:"act"`
+	From   string `json:"from"`   // the version before; empty: none was active
+	To     string `json:"to"`     // empty: none is active
+	Digest string `json:"digest"` // of To; empty: it was broken, or none
+	// of From; empty: it was not known, or not recorded yet when this was written
+	FromDigest string    `json:"from_digest"`
 	At         time.Time `json:"at"`
 	By         string    `json:"by"`   // who, as they say
 	Peer       string    `json:"peer"` // the address that asked
@@ -44,16 +45,16 @@ func (a Activation) Same(b Activation) bool {
 	return a.Model == b.Model && a.To == b.To && a.Digest == b.Digest && a.At.Equal(b.At)
 }
 
-// record is the list of all activations, one JSON object a line of a file that only grows. It belongs to Repository.mu; nil
-// is one without entries.
+// record is the list of all activations, one JSON object a line of a file that only grows. It belongs to Repository.mu;
+// nil is one without entries.
 type record struct {
 	path string
 	size int64 // bytes of the file that are whole lines; beyond it lies what a write left that never ended
 	list []Activation
 }
 
-// openRecord reads the record, which may not exist yet. What a write left at the end that was cut off was never in force and
-// is passed over. The error wraps inspection.ErrInvalid where the file was damaged.
+// openRecord reads the record, which may not exist yet. What a write left at the end that was cut off was never in
+// force and is passed over. The error wraps inspection.ErrInvalid where the file was damaged.
 func openRecord(path string) (*record, error) {
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -124,8 +125,8 @@ func (r *record) last(name string) (Activation, bool) {
 	return Activation{}, false
 }
 
-// before returns the version that was active before the present one, and the digest that it had then; "" where none was, or where
-// its digest is not known.
+// before returns the version that was active before the present one, and the digest that it had then; "" where none
+// was, or where its digest is not known.
 func (r *record) before(name string) (version, digest string) {
 	last, _ := r.last(name)
 	if r == nil {

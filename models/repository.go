@@ -25,8 +25,8 @@ const (
 	ActiveFile   = "active" // beside the versions; holds the number of the active one
 )
 
-// Root is one place that holds models: a file system laid out as <name>/<version>/{model.onnx, model.yaml}, and the name
-// under which errors and lists speak of it.
+// Root is one place that holds models: a file system laid out as <name>/<version>/{model.onnx, model.yaml}, and the
+// name under which errors and lists speak of it.
 type Root struct {
 	Name string
 	FS   fs.FS
@@ -41,14 +41,15 @@ type Entry struct {
 	Version string
 	Root    string // name of the root that holds it
 	Active  bool   // it is what Get(Name, "") answers with
-	Note    string // of the active one: what else claims to say so, and is not looked at; of the one that was: why it is not any more
-	Model   *Model // nil where Err is set
-	Err     error
+	// of the active one: what else claims to say so, and is not looked at; of the one that was: why it is not any more
+	Note  string
+	Model *Model // nil where Err is set
+	Err   error
 }
 
 // Repository is the set of model versions found in its roots. Open reads them once; from then on only what is pushed,
-// activated and removed through the repository changes it. Goroutines may share it: whoever reads sees the versions as they
-// were before a change or after it.
+// activated and removed through the repository changes it. Goroutines may share it: whoever reads sees the versions as
+// they were before a change or after it.
 type Repository struct {
 	roots    []Root
 	writable *writable // nil: nothing is pushed, activated or removed
@@ -58,9 +59,9 @@ type Repository struct {
 }
 
 // Open reads every model version in roots: it checks the manifests and takes the digests, but does not load a graph. A
-// version that two roots hold is taken from the first of them. A broken version is kept with its error and hides no other;
-// only a root that cannot be listed fails Open. The error wraps inspection.ErrInvalid. Such a repository is read-only; see
-// OpenWritable.
+// version that two roots hold is taken from the first of them. A broken version is kept with its error and hides no
+// other; only a root that cannot be listed fails Open. The error wraps inspection.ErrInvalid. Such a repository is
+// read-only; see OpenWritable.
 func Open(roots ...Root) (*Repository, error) {
 	r := &Repository{roots: roots}
 	return r, r.read()
@@ -149,8 +150,8 @@ func (s *snapshot) scan(root Root) error {
 }
 
 // scanModel adds the versions of one model folder. Folders that hold no version folder at all (examples, documents) are
-// passed over; a name or a version that breaks the rules is reported, for it would otherwise be a model that is silently
-// not there.
+// passed over; a name or a version that breaks the rules is reported, for it would otherwise be a model that is
+// silently not there.
 func (s *snapshot) scanModel(root Root, name string) error {
 	dirs, err := fs.ReadDir(root.FS, name)
 	if err != nil {
@@ -180,10 +181,10 @@ func found(root Root, name, version string) Entry {
 	return e
 }
 
-// settle marks the active version of name: what was activated last, or where nothing ever was, what the first root with an
-// active file says, else the highest version. A broken version can be the active one: a node must not judge with an older
-// model because the newer one is damaged. Files that came to lie under the number of the one that was activated are not that version:
-// they do not judge until somebody activates them.
+// settle marks the active version of name: what was activated last, or where nothing ever was, what the first root with
+// an active file says, else the highest version. A broken version can be the active one: a node must not judge with an
+// older model because the newer one is damaged. Files that came to lie under the number of the one that was activated
+// are not that version: they do not judge until somebody activates them.
 func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	want, from, err := stated(name, roots)
 	note, remedy := "", "write"

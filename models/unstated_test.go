@@ -9,7 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestParseManifestRefusesWhatIsNotStated: a proposal with something left to state is no manifest, whatever kind of value it is.
+// TestParseManifestRefusesWhatIsNotStated: a proposal with something left to state is no manifest, whatever kind of
+// value it is.
 func TestParseManifestRefusesWhatIsNotStated(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{"task: detect", "task: UNKNOWN", "m.yaml:1: task: UNKNOWN: state it"},

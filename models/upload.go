@@ -17,9 +17,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Upload is a version on its way into the repository. It lies in a folder of its own, which nobody looks at, until Commit has
-// found everything right. Close must be called; it leaves nothing of an upload that was not committed. An Upload belongs to one
-// goroutine.
+// Upload is a version on its way into the repository. It lies in a folder of its own, which nobody looks at, until
+// Commit has found everything right. Close must be called; it leaves nothing of an upload that was not committed. An
+// Upload belongs to one goroutine.
 type Upload struct {
 	repository    *Repository
 	name, version string
@@ -41,8 +41,8 @@ type incoming struct {
 	left int64  // bytes that are still to come
 }
 
-// Begin begins an upload. The error wraps inspection.ErrInvalid (no name or version), ErrRefused (a read-only repository),
-// ErrOverloaded (too many at the same time) or ErrDiskFull.
+// Begin begins an upload. The error wraps inspection.ErrInvalid (no name or version), ErrRefused (a read-only
+// repository), ErrOverloaded (too many at the same time) or ErrDiskFull.
 func (r *Repository) Begin(name, version string) (*Upload, error) {
 	switch {
 	case r.writable == nil:
@@ -70,8 +70,8 @@ func (r *Repository) Begin(name, version string) (*Upload, error) {
 
 func (u *Upload) dir() string { return filepath.Join(u.root, u.name, u.version) }
 
-// File begins the next file: its path within the version's folder, its size in bytes and its SHA-256, hexadecimal. The one before
-// must be whole. Errors wrap inspection.ErrInvalid or ErrDiskFull.
+// File begins the next file: its path within the version's folder, its size in bytes and its SHA-256, hexadecimal. The
+// one before must be whole. Errors wrap inspection.ErrInvalid or ErrDiskFull.
 func (u *Upload) File(name string, size int64, sha string) error {
 	if err := u.finish(); err != nil {
 		return err
@@ -145,9 +145,9 @@ func (u *Upload) finish() error {
 	return nil
 }
 
-// Commit checks the version and brings it into the repository, where it is known from then on and not active. A version that
-// is there already with the same digest is no error: existed is true. Errors wrap inspection.ErrInvalid, ErrExists (there is
-// another one of that name), ErrRefused or ErrDiskFull; the repository is unchanged then.
+// Commit checks the version and brings it into the repository, where it is known from then on and not active. A version
+// that is there already with the same digest is no error: existed is true. Errors wrap inspection.ErrInvalid, ErrExists
+// (there is another one of that name), ErrRefused or ErrDiskFull; the repository is unchanged then.
 func (u *Upload) Commit() (ref inspection.ModelRef, existed bool, err error) {
 	if err := u.finish(); err != nil {
 		return ref, false, err
@@ -227,8 +227,8 @@ func (u *Upload) Close() error {
 	return errors.Join(errs...)
 }
 
-// install moves a version that was found right to its place. A model's first push makes a record of what is active, which by
-// default would be the highest version from the next start on.
+// install moves a version that was found right to its place. A model's first push makes a record of what is active,
+// which by default would be the highest version from the next start on.
 func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -267,8 +267,8 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 	return false, nil
 }
 
-// laidByHand accepts a version that came into the folder of models while the node ran, if it is the one that is pushed: `assay
-// models import` may write there. Other files are never replaced.
+// laidByHand accepts a version that came into the folder of models while the node ran, if it is the one that is pushed:
+// `assay models import` may write there. Other files are never replaced.
 func (w *writable) laidByHand(u *Upload, m *Model) error {
 	there, err := load(w.root, u.name, u.version)
 	switch {

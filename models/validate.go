@@ -193,8 +193,8 @@ func (d *document) validateConstant(i int, m *Manifest) {
 	}
 }
 
-// bounds returns the least and the greatest value that is taken for an element type. Those of int64 are the whole numbers that
-// a manifest's numbers, which are float64, hold exactly.
+// bounds returns the least and the greatest value that is taken for an element type. Those of int64 are the whole
+// numbers that a manifest's numbers, which are float64, hold exactly.
 func (t TensorType) bounds() (low, high float64) {
 	switch t {
 	case Float32:
@@ -230,8 +230,8 @@ func (d *document) perComponent(field string, vs []float64, missing float64, n i
 	return vs
 }
 
-// CheckLabels checks class names as ParseManifest does. file is the name under which errors speak of them. The error wraps
-// inspection.ErrInvalid.
+// CheckLabels checks class names as ParseManifest does. file is the name under which errors speak of them. The error
+// wraps inspection.ErrInvalid.
 func CheckLabels(file string, labels []string) error {
 	d := document{file: file}
 	d.validateLabels(labels)

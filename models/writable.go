@@ -38,8 +38,8 @@ const (
 	removedPrefix = ".removed-"
 )
 
-// OpenWritable is Open for a repository whose first root can be changed, with roots behind it. It removes what uploads and
-// removals left that were cut off.
+// OpenWritable is Open for a repository whose first root can be changed, with roots behind it. It removes what uploads
+// and removals left that were cut off.
 func OpenWritable(w Writable, roots ...Root) (*Repository, error) {
 	if err := os.MkdirAll(w.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("make the model repository: %w", err)
@@ -75,9 +75,10 @@ func (w *writable) tidy() error {
 
 var errReadOnly = fmt.Errorf("%w: this repository is read-only", inspection.ErrRefused)
 
-// Activate makes a version the active one: first in the record, durably, then for Get. a says which (Model, To), by whom and
-// why; the rest is filled in and returned. A version that somebody activated and that still is active is left as it is, and nothing
-// is recorded: changed is false. The error wraps inspection.ErrUnknownModel, ErrRefused or ErrDiskFull, and nothing has changed then.
+// Activate makes a version the active one: first in the record, durably, then for Get. a says which (Model, To), by
+// whom and why; the rest is filled in and returned. A version that somebody activated and that still is active is left
+// as it is, and nothing is recorded: changed is false. The error wraps inspection.ErrUnknownModel, ErrRefused or
+// ErrDiskFull, and nothing has changed then.
 func (r *Repository) Activate(a Activation) (done Activation, changed bool, err error) {
 	if r.writable == nil {
 		return a, false, errReadOnly
@@ -107,8 +108,8 @@ func (r *Repository) Activate(a Activation) (done Activation, changed bool, err 
 	return a, true, nil
 }
 
-// Adopt records one model's activations from elsewhere, the oldest first, and makes the last one hold. If its version is
-// not here, none is active until it is pushed. The error wraps inspection.ErrRefused or ErrDiskFull.
+// Adopt records one model's activations from elsewhere, the oldest first, and makes the last one hold. If its version
+// is not here, none is active until it is pushed. The error wraps inspection.ErrRefused or ErrDiskFull.
 func (r *Repository) Adopt(history []Activation) error {
 	if r.writable == nil {
 		return errReadOnly
@@ -131,8 +132,8 @@ func (r *Repository) Adopt(history []Activation) error {
 	return nil
 }
 
-// Before returns the version of a model that was active before the present one. The error wraps inspection.ErrUnknownModel,
-// or ErrRefused where none was, or where other files have come to lie under its number.
+// Before returns the version of a model that was active before the present one. The error wraps
+// inspection.ErrUnknownModel, or ErrRefused where none was, or where other files have come to lie under its number.
 func (r *Repository) Before(name string) (string, error) {
 	s := r.now.Load()
 	if len(s.versions(name)) == 0 {
@@ -176,8 +177,8 @@ func (r *Repository) History(name string) []Activation {
 	return out
 }
 
-// Remove removes a version, which must have been pushed. The active one is removed only where there is no other that could be: it is
-// recorded then that none is active. The error wraps inspection.ErrUnknownModel or ErrRefused.
+// Remove removes a version, which must have been pushed. The active one is removed only where there is no other that
+// could be: it is recorded then that none is active. The error wraps inspection.ErrUnknownModel or ErrRefused.
 func (r *Repository) Remove(name, version string) error {
 	if r.writable == nil {
 		return errReadOnly
@@ -225,7 +226,8 @@ func (r *Repository) Remove(name, version string) error {
 	return nil
 }
 
-// deactivate records that no version of a model is active any more, puts that into force, and returns it. Repository.mu is held.
+// deactivate records that no version of a model is active any more, puts that into force, and returns it. Repository.mu
+// is held.
 func (r *Repository) deactivate(now *snapshot, name string) (*snapshot, error) {
 	from := now.active(name)
 	a := Activation{Model: name, Act: ActRemove, From: from, FromDigest: now.digest(name, from), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is removed, the only one", from)}

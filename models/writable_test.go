@@ -367,7 +367,8 @@ func TestBeforeIsTheVersionThatWasActiveBefore(t *testing.T) {
 
 // What came to lie under the number of the version that was active before is another version.
 func TestRollbackRefusesOtherFilesOfThatNumber(t *testing.T) {
-	for _, recorded := range []bool{true, false} { // false: by a program that did not write down the digest of the version before
+	// false: by a program that did not write down the digest of the version before
+	for _, recorded := range []bool{true, false} {
 		s := newShelf(t)
 		one := s.mustPush("det", "1", "one")
 		s.mustPush("det", "2", "two")
@@ -486,7 +487,8 @@ func TestRemoveTakesOnlyWhatNobodyNeeds(t *testing.T) {
 	}
 }
 
-// The only version can go although it is active. What is pushed under its number later is not active by that, not even the same files.
+// The only version can go although it is active. What is pushed under its number later is not active by that, not even
+// the same files.
 func TestRemoveTakesTheOnlyVersion(t *testing.T) {
 	s := newShelf(t)
 	one := s.mustPush("det", "1", "one")
@@ -566,7 +568,8 @@ func TestARecordThatWasCutOffIsReadToItsLastWholeLine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteString(strings.Repeat("x", 1000) + "\n"); err != nil { // of a write that failed and could not be taken back
+	// of a write that failed and could not be taken back
+	if _, err := f.WriteString(strings.Repeat("x", 1000) + "\n"); err != nil {
 		t.Fatal(err)
 	}
 	if err := f.Close(); err != nil {

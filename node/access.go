@@ -16,7 +16,8 @@ import (
 // closed reports whether this machine too has to prove who calls.
 func (c AccessConfig) closed() bool { return c.Require == "always" }
 
-// asks reports whether who calls at an address needs TLS and a credential. server.Config.Asks decides the same of the node's own ports.
+// asks reports whether who calls at an address needs TLS and a credential. server.Config.Asks decides the same of the
+// node's own ports.
 func (c Config) asks(address string) bool { return c.Access.closed() || !onLoopback(address) }
 
 // openAccess reads who may call, and makes the node's certificate where other machines can.

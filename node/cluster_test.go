@@ -243,7 +243,8 @@ func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
 	}
 }
 
-// What a browser gets of a result is the same at every node: the bytes, a part of them, and by what it knows that nothing changed.
+// What a browser gets of a result is the same at every node: the bytes, a part of them, and by what it knows that
+// nothing changed.
 func TestPicturesAreTheSameAtEveryNode(t *testing.T) {
 	seed := freeAddress(t)
 	a := evidenceHouse(t, "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",

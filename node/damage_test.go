@@ -23,7 +23,8 @@ type damaged struct {
 	reason inspection.Reason
 }
 
-// damagedFrames are pictures of good boards: whoever judged what is left of one, or the picture before it, would say PASS.
+// damagedFrames are pictures of good boards: whoever judged what is left of one, or the picture before it, would say
+// PASS.
 func damagedFrames(h *house) []damaged {
 	var all []damaged
 	add := func(name string, f inspection.Frame, reason inspection.Reason) {

@@ -119,8 +119,8 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 	}
 }
 
-// checkHeatmap checks that a result has its heatmap, over gRPC and over HTTP, and that answers and lists have all of it but
-// the picture; or that there is none.
+// checkHeatmap checks that a result has its heatmap, over gRPC and over HTTP, and that answers and lists have all of it
+// but the picture; or that there is none.
 func (h *house) checkHeatmap(want bool, answered inspection.Judgement, r inspection.Result) {
 	h.t.Helper()
 	listed := h.list(inspection.Query{})

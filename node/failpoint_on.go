@@ -16,8 +16,8 @@ import (
 )
 
 // withFailpoint ends the process by SIGKILL between a commit and its replies: ASSAY_FAILPOINT=after-commit:N means the
-// commit that records the N-th new result of this start, counted from 1. See docs/adr/0006. ASSAY_FAILPOINT=no-record leaves out the
-// record altogether, which the benchmarks compare with.
+// commit that records the N-th new result of this start, counted from 1. See docs/adr/0006. ASSAY_FAILPOINT=no-record
+// leaves out the record altogether, which the benchmarks compare with.
 func withFailpoint(s custody.Store) custody.Store {
 	spec := os.Getenv("ASSAY_FAILPOINT")
 	if spec == "" {

@@ -307,8 +307,8 @@ func (h *house) absent(path string) {
 	}
 }
 
-// slow is a node whose camera has so many pixels that judging one frame takes a while: boards of 4096 x 4096, one product,
-// every one with defects, of which the faintest candidate fails the frame.
+// slow is a node whose camera has so many pixels that judging one frame takes a while: boards of 4096 x 4096, one
+// product, every one with defects, of which the faintest candidate fails the frame.
 func slow(t *testing.T) *house {
 	t.Helper()
 	h := prepare(t, nil)

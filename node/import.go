@@ -13,8 +13,8 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// Import merges SQLite data directories into the shared database, and reports to out. This node must be stopped: it gets
-// the images. without names former nodes whose directories are lost.
+// Import merges SQLite data directories into the shared database, and reports to out. This node must be stopped: it
+// gets the images. without names former nodes whose directories are lost.
 func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writer) (err error) {
 	if cfg.Record.URL == "" {
 		return errors.New("record.url is empty: set it to the database that is to get the results")

@@ -12,7 +12,8 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// jobOrders knows what each station works on. In a cluster all nodes know it alike, because a camera may turn to any of them.
+// jobOrders knows what each station works on. In a cluster all nodes know it alike, because a camera may turn to any of
+// them.
 type jobOrders struct {
 	store *store.Store
 

@@ -20,12 +20,14 @@ type Joined struct {
 	Record RecordConfig // zero where the node's configuration names the database already
 }
 
-// Join gets what a node of a cluster needs from one that invited this one, puts it in the data directory, and returns the settings that
-// are to be added to the configuration. The node must not have run on a network yet: it would have a CA of its own.
+// Join gets what a node of a cluster needs from one that invited this one, puts it in the data directory, and returns
+// the settings that are to be added to the configuration. The node must not have run on a network yet: it would have a
+// CA of its own.
 func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 	dir := cfg.Node.DataDir
 	ca, keys := filepath.Join(dir, "certs", "ca.pem"), filepath.Join(dir, "cluster.key")
-	if _, err := os.Stat(ca); !errors.Is(err, fs.ErrNotExist) { // looked at first, because an invitation can be used once
+	// looked at first, because an invitation can be used once
+	if _, err := os.Stat(ca); !errors.Is(err, fs.ErrNotExist) {
 		return Joined{}, fmt.Errorf("%w: %s is there: this node has joined already, or has made credentials by a CA of its own: start it, or remove the folder certs to give them up, and join by a new invitation", inspection.ErrRefused, ca)
 	}
 	c, err := proto.ReadCredential(invitation)

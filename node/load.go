@@ -19,9 +19,9 @@ import (
 	"github.com/knadh/koanf/v2"
 )
 
-// EnvPrefix begins the environment variables that override the file: ASSAYD_LISTEN__GRPC sets listen.grpc. Two underscores
-// part section and key. Variables without them are none of ours: Kubernetes sets ASSAYD_PORT and others in each pod beside a
-// service called assayd.
+// EnvPrefix begins the environment variables that override the file: ASSAYD_LISTEN__GRPC sets listen.grpc. Two
+// underscores part section and key. Variables without them are none of ours: Kubernetes sets ASSAYD_PORT and others in
+// each pod beside a service called assayd.
 const EnvPrefix = "ASSAYD_"
 
 // Load lays the YAML file at path (empty: none), the environment and the key=value pairs of set over Default, in this
@@ -34,7 +34,8 @@ func Load(path string, environ []string, set []string) (Config, error) {
 	return cfg, cfg.Validate()
 }
 
-// LoadToJoin is Load for a node that joins its cluster only now: what it says of the cluster lacks what Join returns, and is left out.
+// LoadToJoin is Load for a node that joins its cluster only now: what it says of the cluster lacks what Join returns,
+// and is left out.
 func LoadToJoin(path string, environ []string, set []string) (Config, error) {
 	cfg, err := read(path, environ, set)
 	if err != nil {

@@ -209,8 +209,9 @@ type reference struct {
 	}
 }
 
-// Models that nobody here wrote are served by a manifest and a recipe alone. What comes back over the wire and out of the
-// record is what ONNX Runtime finds in Python; the tolerances are those of inference's own comparison, which says why.
+// Models that nobody here wrote are served by a manifest and a recipe alone. What comes back over the wire and out of
+// the record is what ONNX Runtime finds in Python; the tolerances are those of inference's own comparison, which says
+// why.
 func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
 	for _, c := range []struct{ model, recipe string }{{"yolox-nano", "packing-table"}, {"ultraface", "no-faces"}} {
 		t.Run(c.model, func(t *testing.T) {

@@ -213,7 +213,8 @@ func TestADeadlineIsKeptByTheFallbackAndTheLateAnswerIsEvidence(t *testing.T) {
 	f := h.board(0, inspection.FormatPNG)
 	c := h.raw("cam-1", session)
 	answers := []inspection.Answer{c.spent(f, 1)}
-	for seq := uint64(2); seq < 10; seq++ { // how long a frame takes here, nobody knows: much more than the shortest of these
+	// how long a frame takes here, nobody knows: much more than the shortest of these
+	for seq := uint64(2); seq < 10; seq++ {
 		f.Budget = time.Duration(10*(seq-1)) * time.Millisecond
 		answers = append(answers, c.deliver(f, seq, 1))
 	}

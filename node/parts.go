@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// everySecond does something until ctx ends, and logs as an error when it begins to fail. Recipes state the time of a part in seconds.
+// everySecond does something until ctx ends, and logs as an error when it begins to fail. Recipes state the time of a
+// part in seconds.
 func (n *Node) everySecond(ctx context.Context, failure string, do func(context.Context) error) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

@@ -74,8 +74,8 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	}
 }
 
-// A graph whose answers are wrong on this machine, as int8 without VNNI was: another one judges, and everybody is told, after
-// a restart too.
+// A graph whose answers are wrong on this machine, as int8 without VNNI was: another one judges, and everybody is told,
+// after a restart too.
 func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 	files := shippedFiles(t, "int8 takes pictures for twice as bright")
 	scale := []byte("byte_scale\x4a\x04\x81\x80\x80\x3b") // the initialiser's name, then its value: 1/255

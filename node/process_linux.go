@@ -30,8 +30,9 @@ const (
 	monitorNaps = 20
 )
 
-// monitor finds the thread of Go's monitor: the oldest that naps by the system call nanosleep while a goroutine works, as this one does. Threads that
-// run goroutines nap so too, now and then, and are younger. Threads of C libraries such as OpenBLAS may be older, and sleep by other calls.
+// monitor finds the thread of Go's monitor: the oldest that naps by the system call nanosleep while a goroutine works,
+// as this one does. Threads that run goroutines nap so too, now and then, and are younger. Threads of C libraries such
+// as OpenBLAS may be older, and sleep by other calls.
 func monitor() (int, error) {
 	naps := map[int]int{}
 	for until := time.Now().Add(monitorSearch); time.Now().Before(until); {
@@ -49,7 +50,8 @@ func monitor() (int, error) {
 	return 0, fmt.Errorf("no thread was seen napping %d times within %v", monitorNaps, monitorSearch)
 }
 
-// age orders threads by when they were started. Their numbers begin anew at some point: a difference below 0 comes after all others.
+// age orders threads by when they were started. Their numbers begin anew at some point: a difference below 0 comes
+// after all others.
 func age(thread int) uint32 { return uint32(thread - os.Getpid()) } //nolint:gosec // wraps as meant
 
 // countNaps adds one for each thread that naps now, besides the first one of the process, which runs goroutines.

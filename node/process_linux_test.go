@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// The one thread that is slowed down must be the monitor, which runs Go's sysmon alone: a worker whose timers are late would be late with answers. It
-// is told by what it does. Its age says nothing: OpenBLAS starts threads before Go's runtime.
+// The one thread that is slowed down must be the monitor, which runs Go's sysmon alone: a worker whose timers are late
+// would be late with answers. It is told by what it does. Its age says nothing: OpenBLAS starts threads before Go's
+// runtime.
 func TestTheMonitorIsFound(t *testing.T) {
 	if _, err := os.ReadFile("/proc/self/syscall"); err != nil {
 		t.Skipf("the kernel does not say what a thread waits for: %v", err)
@@ -34,7 +35,8 @@ func TestTheMonitorIsFound(t *testing.T) {
 		t.Fatalf("threads %v have the slack, want one", slowed)
 	}
 	waits, naps := 0, 0
-	for until := time.Now().Add(time.Minute); waits < 200 && time.Now().Before(until); { // this goroutine works: the monitor naps
+	// this goroutine works: the monitor naps
+	for until := time.Now().Add(time.Minute); waits < 200 && time.Now().Before(until); {
 		call, err := os.ReadFile("/proc/self/task/" + slowed[0] + "/syscall")
 		if err != nil {
 			t.Fatal(err)

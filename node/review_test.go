@@ -49,8 +49,8 @@ func (h *house) say(id string, words ...string) *assayv1.Result {
 	return said.Result
 }
 
-// A board that failed is reviewed by HTTP alone, as the page does: it is found, seen beside its template, decided defect by
-// defect, taken back, and decided again.
+// A board that failed is reviewed by HTTP alone, as the page does: it is found, seen beside its template, decided
+// defect by defect, taken back, and decided again.
 func TestABoardIsReviewedOverHTTP(t *testing.T) {
 	h := open(t, nil)
 	s := h.camera("cam-1", nil)

@@ -17,14 +17,15 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// sleepSpec begins a failpoint that makes models slow without any work, so that a machine holds more nodes than it has cores.
+// sleepSpec begins a failpoint that makes models slow without any work, so that a machine holds more nodes than it has
+// cores.
 const sleepSpec = "sleep:"
 
 // slowBy is by how much SIGUSR1 makes such a node slower, as a machine that grows hot does.
 const slowBy = 4
 
-// withSleep lets each run sleep after its work: ASSAY_FAILPOINT=sleep:40ms means so long for each sample. SIGUSR1 makes it four times
-// as long from then on, SIGUSR2 what it was.
+// withSleep lets each run sleep after its work: ASSAY_FAILPOINT=sleep:40ms means so long for each sample. SIGUSR1 makes
+// it four times as long from then on, SIGUSR2 what it was.
 func withSleep(r inference.Runtime) inference.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), sleepSpec)
 	if !ok {

@@ -41,7 +41,8 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 	}
 	var err error
 	var notKept string
-	if s.Storage, notKept, err = n.storage(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) { // the journal takes frames
+	// the journal takes frames
+	if s.Storage, notKept, err = n.storage(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
 		s.Reasons = append(s.Reasons, err.Error())
 	}
 	if s.Storage.Full {

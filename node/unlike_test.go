@@ -18,8 +18,8 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 )
 
-// TestPicturesThatTheModelWasNotMadeForDoNotPass: the board model finds nothing in a white frame, nor on a product that is flat
-// beside boards.
+// TestPicturesThatTheModelWasNotMadeForDoNotPass: the board model finds nothing in a white frame, nor on a product that
+// is flat beside boards.
 func TestPicturesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
 	h := prepare(t, nil)
 	text := strings.Replace(nodetest.BoardRecipe(boards), ", align: translation, max_shift_px: 6", "", 1)

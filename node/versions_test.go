@@ -161,7 +161,8 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 	off := shippedFiles(t, "off")
 	text := string(off["model.yaml"])
 	at := strings.Index(text, "{class:")
-	off["model.yaml"] = []byte(text[:at] + strings.Replace(text[at:], "score: 0.", "score: 0.5", 1)) // 0.8929 becomes 0.58929
+	// 0.8929 becomes 0.58929
+	off["model.yaml"] = []byte(text[:at] + strings.Replace(text[at:], "score: 0.", "score: 0.5", 1))
 	if _, err := h.push("2", off); err != nil {
 		t.Fatal(err)
 	}
@@ -405,8 +406,8 @@ func TestASwitchLosesNoFrame(t *testing.T) {
 	}
 }
 
-// BenchmarkSwitch compares the answers that left after their deadline, or by the fallback for want of time, with and without
-// switches. By hand, on a quiet machine: go test ./node -run '^$' -bench Switch -benchtime 1x
+// BenchmarkSwitch compares the answers that left after their deadline, or by the fallback for want of time, with and
+// without switches. By hand, on a quiet machine: go test ./node -run '^$' -bench Switch -benchtime 1x
 func BenchmarkSwitch(b *testing.B) {
 	const frames, budget = 500, 150 * time.Millisecond
 	for _, switching := range []bool{false, true} {

@@ -14,7 +14,8 @@ import (
 )
 
 // Codec is gRPC's protobuf codec with one more message: an *Upstream is sent without a copy of its image, and
-// received with one. Everything else goes through the standard codec, and the wire is plain protobuf in both directions.
+// received with one. Everything else goes through the standard codec, and the wire is plain protobuf in both
+// directions.
 type Codec struct {
 	standard   encoding.CodecV2
 	maxMessage int
@@ -57,8 +58,8 @@ func (c *Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	return c.standard.Unmarshal(data, v)
 }
 
-// Windows of HTTP/2 flow control. Both are set, because setting one turns gRPC's dynamic window off for both. A stream's
-// holds one large frame; a connection's holds two, so that one stream that waits does not stop the others.
+// Windows of HTTP/2 flow control. Both are set, because setting one turns gRPC's dynamic window off for both. A
+// stream's holds one large frame; a connection's holds two, so that one stream that waits does not stop the others.
 const (
 	streamWindow     = 8 << 20
 	connectionWindow = 16 << 20
@@ -69,8 +70,8 @@ const (
 // maxReply is the largest message that a client takes: a page of a thousand results with all their candidates.
 const maxReply = 64 << 20
 
-// ServerOptions make a gRPC server take Upstream messages of at most maxUpstream bytes, and every other message of at most
-// maxMessage bytes.
+// ServerOptions make a gRPC server take Upstream messages of at most maxUpstream bytes, and every other message of at
+// most maxMessage bytes.
 func ServerOptions(maxUpstream, maxMessage int) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(NewCodec(maxMessage)),
@@ -91,9 +92,9 @@ func DialOptions() []grpc.DialOption {
 	}
 }
 
-// Connect is how every program of the project reaches a node: plaintext unless opts bring transport credentials, and never
-// through the proxy of the environment. HTTPS_PROXY on a plant's PC names the office's way to the Internet; frames go
-// straight to the node. Who needs another way gives a grpc.WithContextDialer.
+// Connect is how every program of the project reaches a node: plaintext unless opts bring transport credentials, and
+// never through the proxy of the environment. HTTPS_PROXY on a plant's PC names the office's way to the Internet;
+// frames go straight to the node. Who needs another way gives a grpc.WithContextDialer.
 func Connect(addr string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	own := []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()}
 	conn, err := grpc.NewClient(addr, append(own, opts...)...)

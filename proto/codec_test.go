@@ -139,10 +139,11 @@ func TestCodecOnTheWire(t *testing.T) {
 	}
 }
 
-// The image of a frame is copied into pooled memory only, between the socket and the reader: what both ends together leave to
-// the garbage collector is a small part of it, and gRPC has its buffers back.
+// The image of a frame is copied into pooled memory only, between the socket and the reader: what both ends together
+// leave to the garbage collector is a small part of it, and gRPC has its buffers back.
 func TestCodecLeavesLittleGarbage(t *testing.T) {
-	// gRPC 1.85 by itself leaves about 33 kB for 5 MiB: the lists of its 320 received pieces, made twice for each message.
+	// gRPC 1.85 by itself leaves about 33 kB for 5 MiB: the lists of its 320 received pieces, made twice for each
+	// message.
 	const frames, size, most = 60, 5 << 20, 64 << 10
 	base, err := mem.NewBinaryTieredBufferPool(8, 12, 14, 15, 20)
 	if err != nil {

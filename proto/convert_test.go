@@ -20,8 +20,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// fill draws a value for every exported field of v, so that a field that is added to a word and forgotten in a conversion
-// fails these tests.
+// fill draws a value for every exported field of v, so that a field that is added to a word and forgotten in a
+// conversion fails these tests.
 func fill(t *rapid.T, v reflect.Value, path string) {
 	switch v.Type() {
 	case reflect.TypeFor[time.Time]():

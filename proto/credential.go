@@ -14,7 +14,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Credential is all that a program needs to call a node from another machine. `assay keys create` writes it as a file of JSON.
+// Credential is all that a program needs to call a node from another machine. `assay keys create` writes it as a file
+// of JSON.
 type Credential struct {
 	Name      string   `json:"name"`
 	Role      string   `json:"role"`

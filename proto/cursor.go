@@ -115,7 +115,8 @@ func (c *cursor) length() (int, error) {
 	return int(v), nil
 }
 
-// copyField appends a field, whose tag was just read, to dst as it was written. Whether a group's ends match is left to the parser that reads dst.
+// copyField appends a field, whose tag was just read, to dst as it was written. Whether a group's ends match is left to
+// the parser that reads dst.
 func (c *cursor) copyField(dst []byte, typ protowire.Type) ([]byte, error) {
 	for depth := 0; ; {
 		dst = c.appendRaw(dst)

@@ -49,9 +49,9 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 	}
 }
 
-// ToFrame puts a frame together: key is the stream's, image may be nil. A header without an attempt is the first delivery,
-// and one without a recipe leaves Recipe empty for the caller to fill from Hello. A budget that is there but used up
-// becomes one nanosecond, because zero means the recipe's.
+// ToFrame puts a frame together: key is the stream's, image may be nil. A header without an attempt is the first
+// delivery, and one without a recipe leaves Recipe empty for the caller to fill from Hello. A budget that is there but
+// used up becomes one nanosecond, because zero means the recipe's.
 func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.Buffer) inspection.Frame {
 	key.Seq = h.GetSeq()
 	f := inspection.Frame{

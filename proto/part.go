@@ -31,8 +31,8 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 	}
 }
 
-// ToPartQuery returns the query in a filter, without its page. A number or a time that is not known is ErrInvalid naming the field, as in
-// ToFilter.
+// ToPartQuery returns the query in a filter, without its page. A number or a time that is not known is ErrInvalid
+// naming the field, as in ToFilter.
 func ToPartQuery(f *assayv1.PartFilter) (inspection.PartQuery, error) {
 	q := inspection.PartQuery{
 		Serial: f.GetSerial(), Line: f.GetLine(), Station: f.GetStation(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(),

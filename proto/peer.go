@@ -17,8 +17,8 @@ func ToClass(c assayv1.JobClass) inspection.Class {
 	return inspection.Class(known(c, assayv1.JobClass_name))
 }
 
-// FromJob returns the frame under which a job travels to another node; its image travels beside it. reserve is what the way
-// back takes: it is left out of the time that the other node gets.
+// FromJob returns the frame under which a job travels to another node; its image travels beside it. reserve is what the
+// way back takes: it is left out of the time that the other node gets.
 func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 	m := &assayv1.Job{Key: FromKey(job.Frame.Key), ModelDigest: job.Model.Digest, Class: FromClass(job.Class)}
 	if job.Recipe != nil {
@@ -30,7 +30,8 @@ func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 	return &assayv1.Frame{Header: FromFrame(job.Frame), Job: m}
 }
 
-// ToJob returns the job in a frame that another node sent. Recipe and Model are for the caller to find by their digests.
+// ToJob returns the job in a frame that another node sent. Recipe and Model are for the caller to find by their
+// digests.
 func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspection.Job {
 	m := f.GetJob()
 	job := inspection.Job{Frame: ToFrame(ToKey(m.GetKey()), f.GetHeader(), image), Class: ToClass(m.GetClass()), Received: received}

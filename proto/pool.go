@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Buffers are pooled in powers of two from 256 B to 64 MiB, the largest frame that a node takes by default: a frame arrives in pieces of 16 KiB and is joined to one. gRPC's
-// own pools clear every buffer that they hand out, which for a large frame is one more walk over all of its bytes, and end
-// at 1 MiB.
+// Buffers are pooled in powers of two from 256 B to 64 MiB, the largest frame that a node takes by default: a frame
+// arrives in pieces of 16 KiB and is joined to one. gRPC's own pools clear every buffer that they hand out, which for a
+// large frame is one more walk over all of its bytes, and end at 1 MiB.
 const (
 	smallestBuffer = 8
 	largestBuffer  = 26
@@ -48,8 +48,8 @@ func (p *bufferPool) Put(b *[]byte) {
 	}
 }
 
-// join copies an image out of the pieces in which it arrived, so that all who read it after that (checksum, decoder, disk) have
-// it in a row. Its buffer comes from the pool and goes back there with the last reference.
+// join copies an image out of the pieces in which it arrived, so that all who read it after that (checksum, decoder,
+// disk) have it in a row. Its buffer comes from the pool and goes back there with the last reference.
 func (p *bufferPool) join(data mem.BufferSlice, s span) *inspection.Buffer {
 	b := p.Get(s.size)
 	start, at := s.start, 0

@@ -31,8 +31,8 @@ func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	return q, err
 }
 
-// ToFilter returns the query in a filter. Here a number that is not known is an error, ErrInvalid naming the field: a zero
-// in its place would quietly answer another question.
+// ToFilter returns the query in a filter. Here a number that is not known is an error, ErrInvalid naming the field: a
+// zero in its place would quietly answer another question.
 func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 	q := inspection.Query{
 		Serial: f.GetSerial(), RunID: f.GetRunId(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(),

@@ -15,11 +15,11 @@ import (
 )
 
 // Upstream is an InspectRequest whose frame's image is held apart: in a pooled buffer, into which it was joined as it
-// arrived, or in the one from which it is to be sent. On the wire it is the plain protobuf message. Give it to SendMsg and
-// RecvMsg of a stream whose codec is a Codec.
+// arrived, or in the one from which it is to be sent. On the wire it is the plain protobuf message. Give it to SendMsg
+// and RecvMsg of a stream whose codec is a Codec.
 //
-// Sending: Msg.Frame.Image must be empty when Image is set. Image is only borrowed: the codec takes references of its own
-// and returns them when the bytes are on the wire. A nil or empty Image sends Msg as it is.
+// Sending: Msg.Frame.Image must be empty when Image is set. Image is only borrowed: the codec takes references of its
+// own and returns them when the bytes are on the wire. A nil or empty Image sends Msg as it is.
 //
 // Receiving: Msg.Frame.Image is always empty, Image holds the bytes, or is nil where there were none. The receiver owns
 // one reference and must Release it. What Msg and Image held before is overwritten, not released.
@@ -68,8 +68,8 @@ func (u *Upstream) marshal() (mem.BufferSlice, error) {
 	return data, nil
 }
 
-// lent is an image as gRPC sends it, without a copy. It holds a reference, which the transport gives back when it has written
-// the bytes. What is too small for gRPC to count references on is copied.
+// lent is an image as gRPC sends it, without a copy. It holds a reference, which the transport gives back when it has
+// written the bytes. What is too small for gRPC to count references on is copied.
 func lent(image *inspection.Buffer) mem.Buffer {
 	data := image.Bytes()
 	if mem.IsBelowBufferPoolingThreshold(len(data)) {
@@ -127,7 +127,8 @@ func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 	return nil
 }
 
-// frame reads a Frame field after its tag: everything but images is appended to rest, the last image's place goes to image.
+// frame reads a Frame field after its tag: everything but images is appended to rest, the last image's place goes to
+// image.
 func (c *cursor) frame(rest []byte, image *span) ([]byte, error) {
 	size, err := c.length()
 	if err != nil {

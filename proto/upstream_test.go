@@ -22,7 +22,8 @@ type countingPool struct{ out atomic.Int64 }
 func (p *countingPool) Get(n int) *[]byte { p.out.Add(1); b := make([]byte, n); return &b }
 func (p *countingPool) Put(*[]byte)       { p.out.Add(-1) }
 
-// split cuts b into random pieces, some of them empty, each in a buffer large enough for gRPC to count references on it.
+// split cuts b into random pieces, some of them empty, each in a buffer large enough for gRPC to count references on
+// it.
 func split(b []byte, seed uint64, pool *countingPool) mem.BufferSlice {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	var out mem.BufferSlice

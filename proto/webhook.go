@@ -30,8 +30,8 @@ func PartJSON(p inspection.Part) ([]byte, error) {
 	return protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(FromPart(p))
 }
 
-// ParseSecrets reads the secrets of a webhook, one a line: base64 of 24 to 64 bytes, with or without the prefix "whsec_". ErrInvalid says
-// which line is none.
+// ParseSecrets reads the secrets of a webhook, one a line: base64 of 24 to 64 bytes, with or without the prefix
+// "whsec_". ErrInvalid says which line is none.
 func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 	number := 0
 	for line := range strings.Lines(string(inspection.PlainText(file))) {

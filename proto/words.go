@@ -12,7 +12,8 @@ import (
 )
 
 // From... functions make messages of the words of package inspection, To... functions make words of messages. The enums
-// have the same numbers on both sides (a test says so); a number that this side does not know becomes zero, the safe value.
+// have the same numbers on both sides (a test says so); a number that this side does not know becomes zero, the safe
+// value.
 
 // FromVerdict returns the wire's verdict.
 func FromVerdict(v inspection.Verdict) assayv1.Verdict {
@@ -100,7 +101,8 @@ func ToDuration(d *durationpb.Duration) time.Duration {
 	return d.AsDuration()
 }
 
-// noTimeLeft is what a budget that was used up on the way becomes: an inspection.Frame's zero means the recipe's budget.
+// noTimeLeft is what a budget that was used up on the way becomes: an inspection.Frame's zero means the recipe's
+// budget.
 const noTimeLeft = time.Nanosecond
 
 // toBudget tells a budget that is used up from one that was not stated.
@@ -111,6 +113,7 @@ func toBudget(d *durationpb.Duration) time.Duration {
 	return max(ToDuration(d), noTimeLeft)
 }
 
-// Sizes are int here and 32 bits on the wire. What does not fit is not a size that anything has; it becomes the largest.
+// Sizes are int here and 32 bits on the wire. What does not fit is not a size that anything has; it becomes the
+// largest.
 func fromSize(n int) uint32 { return uint32(min(max(n, 0), math.MaxUint32)) }
 func fromInt(n int) int32   { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }

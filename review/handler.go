@@ -1,5 +1,5 @@
-// Package review is the operator's page as this node serves it: the files that scripts/web.sh built, embedded. The page talks
-// to the node's API like anyone else.
+// Package review is the operator's page as this node serves it: the files that scripts/web.sh built, embedded. The page
+// talks to the node's API like anyone else.
 //
 // It knows neither the results nor who is asking.
 package review

@@ -8,7 +8,8 @@ export default defineConfig({
   plugins: [react()],
   // The policy of the page allows nothing inline, neither pictures nor the polyfill's script.
   build: { chunkSizeWarningLimit: 1000, license: { fileName: 'licences.md' }, assetsInlineLimit: 0, modulePreload: { polyfill: false }, target: 'es2023' },
-  // The time-out is for tests that hang: a busy machine makes them slow, never red. Each file in e2e/ has a node and a browser of its own.
+  // The time-out is for tests that hang: a busy machine makes them slow, never red. Each file in e2e/ has a node and a
+  // browser of its own.
   test: { testTimeout: 180_000, fileParallelism: false },
   server: { proxy: { '/v1': proxy, '/readyz': proxy } },
 })

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Measures four nodes on this machine (benchmarks/cluster.go): who gets which frame, and what the way costs. Their models sleep, so two
-# cores are enough. At most 10 minutes. BENCH, BENCH_QUICK, BENCH_PAIRS, BENCH_UNIT and BENCH_OUT are those of bench.sh.
+# Measures four nodes on this machine (benchmarks/cluster.go): who gets which frame, and what the way costs. Their
+# models sleep, so two cores are enough. At most 10 minutes. BENCH, BENCH_QUICK, BENCH_PAIRS, BENCH_UNIT and BENCH_OUT
+# are those of bench.sh.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Measures a node beside the servers that a user could install by pip instead (benchmarks/peer_run.go), prints the table and keeps the results
-# in build/bench. Each peer gets an environment of its own in .tools/peers, none of it the project's. One that cannot be installed is named in
-# the table. The first run downloads about 1 GB; then it takes 6 minutes, and the machine must have nothing else to do.
+# Measures a node beside the servers that a user could install by pip instead (benchmarks/peer_run.go), prints the table
+# and keeps the results in build/bench. Each peer gets an environment of its own in .tools/peers, none of it the
+# project's. One that cannot be installed is named in the table. The first run downloads about 1 GB; then it takes 6
+# minutes, and the machine must have nothing else to do.
 #
 #   BENCH_PEERS=mosec,LitServe     only these
 #   BENCH_QUICK=1                  mosec alone, one run of 1 s a figure: that it works, not how fast it is

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Measures the models through a running node, one table for each task: board layers (detect), steel strip (classify) and
-# magnetic tiles (anomaly), each with the frames/s that were served and those of ONNX Runtime alone. JSON and PNG of each
-# table stay in build/eval.
+# magnetic tiles (anomaly), each with the frames/s that were served and those of ONNX Runtime alone. JSON and PNG of
+# each table stay in build/eval.
 #
-# The sets are looked for in $INSPECTION_DATA, else ../shared/data. For one that is absent, rendered data are judged instead. Models
-# are those in build/models (as models/training writes them), then those that ship; a table whose model is in neither is
-# left out, which is said and is no failure. A table that could be made and was not is: the exit status is 1 then.
+# The sets are looked for in $INSPECTION_DATA, else ../shared/data. For one that is absent, rendered data are judged
+# instead. Models are those in build/models (as models/training writes them), then those that ship; a table whose model
+# is in neither is left out, which is said and is no failure. A table that could be made and was not is: the exit status
+# is 1 then.
 #
 #   INSPECTION_DATA=DIR   folder of the sets: deeppcb, x_sdd, magnetic_tile
 #   EVAL_BOARDS=200       boards to render for a set that is absent
@@ -30,7 +31,8 @@ has_model() { compgen -G "build/models/$1/[0-9]*/model.onnx" >/dev/null || compg
 
 wanted() { [ -z "$only" ] || [[ ",$only," == *",$1,"* ]]; }
 
-# What prepares a set is called where its failure is counted, and there `set -e` ends nothing: each step returns by itself.
+# What prepares a set is called where its failure is counted, and there `set -e` ends nothing: each step returns by
+# itself.
 declare -A job=() note=() # by task: the arguments of `assay eval`, one a line, and what is measured
 
 # take TASK SET ARGUMENT...: TASK is to be measured with these arguments, by the recipe of build/eval/SET.
@@ -85,7 +87,8 @@ prepare_classify() {
   take classify x-sdd -r x-sdd "$out/x-sdd/images"
 }
 
-# textures writes rendered textures and the recipe that judges them; false where there is nothing to render or judge them with.
+# textures writes rendered textures and the recipe that judges them; false where there is nothing to render or judge
+# them with.
 textures() {
   local python
   has_model texture-anomaly && [ -e "$texture_renderer" ] || return 1

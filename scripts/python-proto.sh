@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Generates the messages of the Python camera client from proto/. The old generator is on purpose: what it writes runs with
-# every protobuf from 4.25 on. A test compares the result with the .proto files, so this runs only when they change.
+# Generates the messages of the Python camera client from proto/. The old generator is on purpose: what it writes runs
+# with every protobuf from 4.25 on. A test compares the result with the .proto files, so this runs only when they
+# change.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 

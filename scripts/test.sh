@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Everything that must hold before a change goes in, in stages, the quick ones first. The first stage that fails ends it.
-# The seconds of each stage and their total are printed at the end, also after a failure.
+# Everything that must hold before a change goes in, in stages, the quick ones first. The first stage that fails ends
+# it. The seconds of each stage and their total are printed at the end, also after a failure.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds the operator's page, review/, into review/dist, from where it goes into the binary. Quick when nothing has changed.
+# Builds the operator's page, review/, into review/dist, from where it goes into the binary. Quick when nothing has
+# changed.
 #
 #     web.sh             build
 #     web.sh test        build, then the tests of the page's own rules

@@ -61,8 +61,8 @@ func (g *accessService) RevokeKey(ctx context.Context, r *assayv1.RevokeKeyReque
 	return &assayv1.RevokeKeyResponse{}, nil
 }
 
-// reachable returns host:port under which others call a listener, the best first: where it listens on all addresses, the names in
-// listen.hosts, then this machine's addresses, those of IPv4 where there are any.
+// reachable returns host:port under which others call a listener, the best first: where it listens on all addresses,
+// the names in listen.hosts, then this machine's addresses, those of IPv4 where there are any.
 func (s *Server) reachable(address string) []string {
 	host, port, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsUnspecified() {
@@ -93,8 +93,8 @@ func (s *Server) reachable(address string) []string {
 	return hosts
 }
 
-// author is who said what is recorded: the name of his credential, and what he says himself where none was asked for, or where another
-// node passes on what was said there.
+// author is who said what is recorded: the name of his credential, and what he says himself where none was asked for,
+// or where another node passes on what was said there.
 func author(ctx context.Context, said string) string {
 	switch who := access.Caller(ctx); who.Role {
 	case "", access.Local, access.Node:

@@ -82,7 +82,8 @@ func (b *anonymousBudget) victim() *meteredConn {
 	if total <= anonymousSlots {
 		return nil
 	}
-	return slices.MaxFunc(b.conns, func(x, y *meteredConn) int { return byHost[x.host] - byHost[y.host] }) // the first of equals
+	// the first of equals
+	return slices.MaxFunc(b.conns, func(x, y *meteredConn) int { return byHost[x.host] - byHost[y.host] })
 }
 
 // remove frees the slots of a connection. mu is held.

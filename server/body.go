@@ -15,8 +15,8 @@ import (
 // maxBody bounds a message that comes as JSON, in bytes.
 const maxBody = 4 << 20
 
-// withBody serves a call whose request stands in the body as JSON, but for an id, which stands in the path. fields are those that it
-// needs, for the error.
+// withBody serves a call whose request stands in the body as JSON, but for an id, which stands in the path. fields are
+// those that it needs, for the error.
 func withBody[T any, Q interface {
 	*T
 	pb.Message

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestBrowser is review/e2e/access.test.ts: people log in, in Chromium, and a foreign page cannot act for them. It runs where it is asked for by name;
-// the page's own stage of `make test` runs the same.
+// TestBrowser is review/e2e/access.test.ts: people log in, in Chromium, and a foreign page cannot act for them. It runs
+// where it is asked for by name; the page's own stage of `make test` runs the same.
 func TestBrowser(t *testing.T) {
 	if !strings.Contains(flag.Lookup("test.run").Value.String(), "Browser") {
 		t.Skip("run it by name: go test ./server -run TestBrowser")

@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// budget counts image bytes in flight over all streams. Bytes that are here are counted at once and may lift it over its
-// limit, by one message a stream at most; who received them waits until it is below again before it reads on. What gRPC holds of
-// messages that are not whole yet is not seen here: gRPC hands out whole ones alone.
+// budget counts image bytes in flight over all streams. Bytes that are here are counted at once and may lift it over
+// its limit, by one message a stream at most; who received them waits until it is below again before it reads on. What
+// gRPC holds of messages that are not whole yet is not seen here: gRPC hands out whole ones alone.
 type budget struct {
 	limit int64
 

@@ -18,7 +18,8 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// TestCertificateProvesWhoCalls: an admin makes a certificate, its holder may what its role may, and nothing when it is revoked.
+// TestCertificateProvesWhoCalls: an admin makes a certificate, its holder may what its role may, and nothing when it is
+// revoked.
 func TestCertificateProvesWhoCalls(t *testing.T) {
 	g := openGuarded(t)
 	admin := assayv1.NewCertificateServiceClient(g.secure)

@@ -39,8 +39,8 @@ func (s *Server) members(ctx context.Context) *assayv1.ListMembersResponse {
 	return resp
 }
 
-// peers returns the other nodes that a camera may turn to. Their order is another one each time, so that the cameras of a node
-// that dies do not all go to the same one.
+// peers returns the other nodes that a camera may turn to. Their order is another one each time, so that the cameras of
+// a node that dies do not all go to the same one.
 func (s *Server) peers() []string {
 	var peers []string
 	for _, m := range s.deps.Cluster.Members()[1:] {

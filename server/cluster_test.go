@@ -11,8 +11,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestCamerasLearnOfOtherNodesOnTheirOpenStream: a node that comes, drains or goes changes where a camera may turn to, and
-// nothing else does.
+// TestCamerasLearnOfOtherNodesOnTheirOpenStream: a node that comes, drains or goes changes where a camera may turn to,
+// and nothing else does.
 func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 	d := open(t, nil)
 	c := d.dial(t, "cam")

@@ -14,20 +14,22 @@ import (
 
 // Config says where the server listens and what clients may ask of it.
 type Config struct {
-	Node        string   // the node's name, as clients see it; required
-	GRPCAddress string   // host:port for cameras, MES and the command line; port 0 takes a free one
-	Socket      string   // path of a Unix socket on which gRPC is served too, for cameras on the same host; empty: none
-	Control     string   // path of a Unix socket on which whoever may open it is an admin; empty: none
-	HTTPAddress string   // host:port for probes, metrics, pictures and results; port 0 takes a free one
-	Hosts       []string // names beside localhost by which clients ask for the HTTP side; other names are refused, addresses are not
-	Pprof       bool     // serve Go's profiles under /debug/pprof/ of the HTTP side
-	Closed      bool     // ask for credentials on loopback too; false: only on addresses that other machines reach
+	Node        string // the node's name, as clients see it; required
+	GRPCAddress string // host:port for cameras, MES and the command line; port 0 takes a free one
+	Socket      string // path of a Unix socket on which gRPC is served too, for cameras on the same host; empty: none
+	Control     string // path of a Unix socket on which whoever may open it is an admin; empty: none
+	HTTPAddress string // host:port for probes, metrics, pictures and results; port 0 takes a free one
+	// names beside localhost by which clients ask for the HTTP side; other names are refused, addresses are not
+	Hosts  []string
+	Pprof  bool // serve Go's profiles under /debug/pprof/ of the HTTP side
+	Closed bool // ask for credentials on loopback too; false: only on addresses that other machines reach
 
 	MaxFrameBytes int   // largest message of a camera's stream, in bytes; must be positive
 	MaxPixels     int64 // most pixels of an image, announced to cameras; the engine enforces it; must be positive
 	Credits       int   // frames that one stream may have without an answer; must be positive
-	InFlightBytes int64 // image bytes of whole frames held over all streams, beyond which streams are not read; at least MaxFrameBytes
-	MaxStreams    int   // streams that one connection may have open; must be positive
+	// image bytes of whole frames held over all streams, beyond which streams are not read; at least MaxFrameBytes
+	InFlightBytes int64
+	MaxStreams    int // streams that one connection may have open; must be positive
 
 	HelloTimeout time.Duration // how long a camera's stream may be open without Hello; must be positive
 	PollInterval time.Duration // how often readiness is computed for probes and health watches; must be positive
@@ -79,15 +81,15 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Asks reports whether who calls at an address has to prove who he is, over TLS: wherever other machines reach it. Names are looked up by
-// others, so only one is trusted.
+// Asks reports whether who calls at an address has to prove who he is, over TLS: wherever other machines reach it.
+// Names are looked up by others, so only one is trusted.
 func (c Config) Asks(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return c.Closed || host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
-// listenSocket opens a Unix socket, which field of the configuration names, with a mode. A file that a node left behind when it was
-// killed is replaced; one on which somebody listens is not.
+// listenSocket opens a Unix socket, which field of the configuration names, with a mode. A file that a node left behind
+// when it was killed is replaced; one on which somebody listens is not.
 func listenSocket(field, path string, mode os.FileMode) (net.Listener, error) {
 	lis, err := net.Listen("unix", path)
 	if errors.Is(err, syscall.EADDRINUSE) {

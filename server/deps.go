@@ -16,12 +16,13 @@ import (
 	"github.com/assay-vision/assay/server/cameras"
 )
 
-// Desk takes frames into custody. The ctx of each call is the stream's: its end stops the waiting, never an accepted job.
+// Desk takes frames into custody. The ctx of each call is the stream's: its end stops the waiting, never an accepted
+// job.
 type Desk interface {
-	// Inspect answers in time whatever happens to the job. A nil job.Recipe means that the node has none of that name, and
-	// an image may have failed Validate: both have an identity and are recorded as UNDETERMINED. An error means that there
-	// is no answer and nothing was recorded. The image bytes are lent for the call; whoever needs them longer takes a
-	// reference.
+	// Inspect answers in time whatever happens to the job. A nil job.Recipe means that the node has none of that name,
+	// and an image may have failed Validate: both have an identity and are recorded as UNDETERMINED. An error means
+	// that there is no answer and nothing was recorded. The image bytes are lent for the call; whoever needs them
+	// longer takes a reference.
 	Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error)
 	// Announce records what the camera itself told the gate; nil means that it is on disk.
 	Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool) error
@@ -29,8 +30,8 @@ type Desk interface {
 	Drop(ctx context.Context, d inspection.Drop) error
 }
 
-// Peer serves other nodes. It judges their frames by the engine alone, because the node that sent one records it, and none is sent
-// on twice.
+// Peer serves other nodes. It judges their frames by the engine alone, because the node that sent one records it, and
+// none is sent on twice.
 type Peer interface {
 	inspection.Inspector
 	// Prepared returns the recipe and the model that are ready here under two digests, or ErrNotReady.
@@ -41,29 +42,33 @@ type Peer interface {
 
 // Catalog knows the node's recipes and models. What it returns is read-only.
 type Catalog interface {
-	// Resolve returns a recipe's current revision and the model version that it names now. ErrUnknownRecipe comes with a nil
-	// recipe. Any other error (ErrUnknownModel, ErrNotReady) comes with the recipe, whose fallback then answers.
+	// Resolve returns a recipe's current revision and the model version that it names now. ErrUnknownRecipe comes with
+	// a nil recipe. Any other error (ErrUnknownModel, ErrNotReady) comes with the recipe, whose fallback then answers.
 	Resolve(recipe string) (*inspection.Recipe, inspection.ModelRef, error)
 	// Recipes returns every recipe at its current revision, by name.
 	Recipes() []RecipeStatus
 	// Problems returns what stands in the directory of recipes and is not taken, each with the reason.
 	Problems() []string
-	// Recipe returns one revision and its text as imported; revision 0 is the current one. ErrNotFound or ErrUnknownRecipe.
+	// Recipe returns one revision and its text as imported; revision 0 is the current one. ErrNotFound or
+	// ErrUnknownRecipe.
 	Recipe(ctx context.Context, name string, revision int) (RecipeStatus, string, error)
 	// Template returns the picture under a reference key of a revision; revision 0 is the current one. ErrNotFound or
 	// ErrUnknownRecipe.
 	Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error)
 	// Models returns every version of every model, by name and version.
 	Models() []ModelStatus
-	// Model returns one version and its manifest's text; an empty version is the active one. ErrNotFound or ErrUnknownModel.
+	// Model returns one version and its manifest's text; an empty version is the active one. ErrNotFound or
+	// ErrUnknownModel.
 	Model(name, version string) (ModelStatus, string, error)
-	// ProfileModel returns how a version was measured here; an empty version is the active one. What was not measured yet,
-	// or with again anything, is measured now. ErrNotFound, ErrUnknownModel, or ErrOverloaded where others need the node.
+	// ProfileModel returns how a version was measured here; an empty version is the active one. What was not measured
+	// yet, or with again anything, is measured now. ErrNotFound, ErrUnknownModel, or ErrOverloaded where others need
+	// the node.
 	ProfileModel(ctx context.Context, name, version string, again bool) (ModelProfile, error)
 }
 
-// Versions brings model versions in, into force and out. by.Model names the model, and by.To the version where there is one to
-// name; By, Peer and Reason go into the record. Errors are those of the calls on the wire, see proto/assay/v1/models.proto.
+// Versions brings model versions in, into force and out. by.Model names the model, and by.To the version where there is
+// one to name; By, Peer and Reason go into the record. Errors are those of the calls on the wire, see
+// proto/assay/v1/models.proto.
 type Versions interface {
 	// BeginUpload begins to bring in a version.
 	BeginUpload(name, version string) (Upload, error)
@@ -77,8 +82,8 @@ type Versions interface {
 	Activations(name string) []Activation
 }
 
-// Upload is a version that is being brought in: its files one after another, each begun by File. Close must be called, and
-// leaves nothing of what was not committed.
+// Upload is a version that is being brought in: its files one after another, each begun by File. Close must be called,
+// and leaves nothing of what was not committed.
 type Upload interface {
 	io.Writer
 	File(name string, size int64, sha256 string) error
@@ -130,11 +135,12 @@ type RunEstimate struct {
 
 // RecipeStatus is a recipe and how it stands on this node.
 type RecipeStatus struct {
-	Recipe   *inspection.Recipe
-	Model    inspection.ModelRef // what its selector names now
-	Ready    bool                // its model is warm: frames are judged
-	Loading  bool                // its first model is being loaded; neither ready nor loading: somebody must act on Message
-	Message  string              // why not ready, or what is wrong with a newer file that was not taken
+	Recipe *inspection.Recipe
+	Model  inspection.ModelRef // what its selector names now
+	Ready  bool                // its model is warm: frames are judged
+	// its first model is being loaded; neither ready nor loading: somebody must act on Message
+	Loading  bool
+	Message  string // why not ready, or what is wrong with a newer file that was not taken
 	Imported time.Time
 }
 
@@ -178,12 +184,12 @@ type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	// List returns a page. A cursor that is not of this query is ErrInvalid.
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	// Dispose records words of people, all or none, each once however often it comes, with the time of now, and returns the
-	// result with them. ErrNotFound, ErrInvalid, or ErrExists where the id of a word is taken by another one.
+	// Dispose records words of people, all or none, each once however often it comes, with the time of now, and returns
+	// the result with them. ErrNotFound, ErrInvalid, or ErrExists where the id of a word is taken by another one.
 	Dispose(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Result, error)
-	// Watch calls send for every change after a cursor ("": from now on, "0": from the beginning) until ctx ends or send
-	// fails. A watcher that lags too far ends with ErrOverloaded, a cursor that cannot be read with ErrInvalid. The query's
-	// page and order do not matter.
+	// Watch calls send for every change after a cursor ("": from now on, "0": from the beginning) until ctx ends or
+	// send fails. A watcher that lags too far ends with ErrOverloaded, a cursor that cannot be read with ErrInvalid.
+	// The query's page and order do not matter.
 	Watch(ctx context.Context, after string, q inspection.Query, send func(r inspection.Result, cursor string) error) error
 }
 
@@ -191,15 +197,16 @@ type Results interface {
 type Parts interface {
 	// Part returns the part that a frame belongs to, by the frame's result id, or ErrNotFound.
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
-	// LatestRun returns the run of a serial at a station that counts, as it is committed now, or ErrNotFound. ErrNotReady where another
-	// node may know a later one and does not answer.
+	// LatestRun returns the run of a serial at a station that counts, as it is committed now, or ErrNotFound.
+	// ErrNotReady where another node may know a later one and does not answer.
 	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 	// ListParts returns a page. A cursor that is not of this query is ErrInvalid.
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
-	// PartsAfter returns the parts that changed after a cursor, in the order of their changes, and the cursor that goes on after them.
-	// It waits for the first one as long as it is told, and then returns none.
+	// PartsAfter returns the parts that changed after a cursor, in the order of their changes, and the cursor that goes
+	// on after them. It waits for the first one as long as it is told, and then returns none.
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
-	// SetSerial states the serial of a part that was measured without one. ErrNotFound, or ErrExists where it has another one.
+	// SetSerial states the serial of a part that was measured without one. ErrNotFound, or ErrExists where it has
+	// another one.
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
 	// DisposePart says words of each frame of a part, as Results.Dispose does of one.
 	DisposePart(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Part, error)
@@ -284,14 +291,15 @@ type Storage struct {
 type Cluster interface {
 	// Members returns this node, then the others that are alive, by name.
 	Members() []Member
-	// Changed returns a channel that is closed at the next change of the members, their load apart. Take it before Members.
+	// Changed returns a channel that is closed at the next change of the members, their load apart. Take it before
+	// Members.
 	Changed() <-chan struct{}
 	// Warnings says what keeps nodes apart, each with the next step.
 	Warnings() []string
 	// Admission returns what a new node needs to be one of them. ErrRefused where this node has no cluster.
 	Admission() (Admission, error)
-	// Compare asks the members which recipes they can judge and by which models, such as "board by pcb-pair@2", and says in what they
-	// differ, each with the next step. ready is by their names.
+	// Compare asks the members which recipes they can judge and by which models, such as "board by pcb-pair@2", and
+	// says in what they differ, each with the next step. ready is by their names.
 	Compare(ctx context.Context) (ready map[string][]string, differences []string)
 }
 
@@ -324,8 +332,8 @@ type Load struct {
 
 // Access knows who may call. access.Book is one.
 type Access interface {
-	// Identify returns whose key it is, and a context that ends with the key, for the reason that its cause says. ErrUnauthenticated
-	// where it is none.
+	// Identify returns whose key it is, and a context that ends with the key, for the reason that its cause says.
+	// ErrUnauthenticated where it is none.
 	Identify(key string) (access.Principal, context.Context, error)
 	// Create makes a key and returns it. ErrExists where its name has one, ErrInvalid.
 	Create(ctx context.Context, by string, p access.Principal, expires time.Time) (string, error)
@@ -344,8 +352,8 @@ type Access interface {
 	RemoveAccount(ctx context.Context, by, name string) error
 	// Accounts returns all accounts by name, without their secrets.
 	Accounts() []access.Account
-	// Invite returns a key by which one new node may join, until a time. Redeem uses it up, by the name of who came with it, and reports
-	// whether it was still to be used.
+	// Invite returns a key by which one new node may join, until a time. Redeem uses it up, by the name of who came
+	// with it, and reports whether it was still to be used.
 	Invite() (key string, expires time.Time)
 	Redeem(name string) bool
 }
@@ -364,8 +372,8 @@ type Certificates interface {
 // Recording is what cameras choose a node by; see Welcome in inspection.proto.
 type Recording struct{ DiskRefuses, DatabaseAway bool }
 
-// Deps are the rooms behind the door. All are required but Certificates, Page, Log, Registerer and Gatherer: without them other
-// machines cannot call, and there is no page for people, no log, and no metrics.
+// Deps are the rooms behind the door. All are required but Certificates, Page, Log, Registerer and Gatherer: without
+// them other machines cannot call, and there is no page for people, no log, and no metrics.
 type Deps struct {
 	Leases       Leases            // may be nil
 	Cameras      *cameras.Registry // nil: one that nobody else looks at

@@ -18,8 +18,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// entrance is where a connection came in. It decides whether who calls must prove who he is. His address never does: behind a proxy,
-// or a container's NAT, every stranger is 127.0.0.1.
+// entrance is where a connection came in. It decides whether who calls must prove who he is. His address never does:
+// behind a proxy, or a container's NAT, every stranger is 127.0.0.1.
 type entrance uint8
 
 const (
@@ -145,8 +145,8 @@ func userOf(conn net.Conn) (access.Principal, error) {
 	return access.Principal{Name: name, Role: access.Admin}, nil
 }
 
-// identify returns who calls, by a connection and a key that may have come with the call, and a context that ends when he may no longer:
-// nil where nothing ends.
+// identify returns who calls, by a connection and a key that may have come with the call, and a context that ends when
+// he may no longer: nil where nothing ends.
 func (s *Server) identify(by visitor, authorization string) (access.Principal, context.Context, error) {
 	if authorization == "" {
 		return by.Principal, by.valid, nil

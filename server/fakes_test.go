@@ -32,8 +32,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// desk answers from memory. hook, when set, says what becomes of a job; else frames are recorded as PASS by a model, those
-// without a recipe or with a bad image as UNDETERMINED.
+// desk answers from memory. hook, when set, says what becomes of a job; else frames are recorded as PASS by a model,
+// those without a recipe or with a bad image as UNDETERMINED.
 type desk struct {
 	hook func(ctx context.Context, job inspection.Job) (inspection.Answer, error)
 	fail func() error // of Announce and Drop
@@ -454,7 +454,8 @@ type camera struct {
 	welcome *assayv1.Welcome
 }
 
-// patience is how long a test waits for what must come. It is long because a machine may be busy, and no test measures by it.
+// patience is how long a test waits for what must come. It is long because a machine may be busy, and no test measures
+// by it.
 const patience = 10 * time.Minute
 
 func testContext(t *testing.T) context.Context {

@@ -62,8 +62,8 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	}), mux.patterns
 }
 
-// pagePolicy lets the page load what this node serves, and nothing that stands in the text of the page itself: whatever a
-// camera or a person wrote stays text.
+// pagePolicy lets the page load what this node serves, and nothing that stands in the text of the page itself: whatever
+// a camera or a person wrote stays text.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 func underPolicy(page http.Handler) http.Handler {
@@ -79,8 +79,8 @@ func (s *Server) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write([]byte("ok\n"))
 }
 
-// handleReadyz: 200 while frames that are taken are judged and recorded, else 503, both with the reasons and the warnings for who may
-// know them.
+// handleReadyz: 200 while frames that are taken are judged and recorded, else 503, both with the reasons and the
+// warnings for who may know them.
 func (s *Server) handleReadyz(w http.ResponseWriter, r *http.Request) {
 	var st NodeStatus
 	if access.Caller(r.Context()).Role.May(access.Observe) {
@@ -198,8 +198,8 @@ func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
 	h.Set("Cache-Control", "private, max-age=31536000, immutable") // a name always means the same bytes
 }
 
-// handleHeatmap sends the picture of a result's first heatmap. What it covers, and which scores its grey values stand for, is
-// in its headers.
+// handleHeatmap sends the picture of a result's first heatmap. What it covers, and which scores its grey values stand
+// for, is in its headers.
 func (s *Server) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 	id := inspection.ResultID(r.PathValue("id"))
 	if err := validID(id); err != nil {

@@ -91,8 +91,8 @@ func (st *stream) receive() error {
 	}
 }
 
-// receiveError is nil when the camera is done. gRPC itself has told the camera what else went wrong: RESOURCE_EXHAUSTED for a
-// message over the limit, INTERNAL for one that cannot be read.
+// receiveError is nil when the camera is done. gRPC itself has told the camera what else went wrong: RESOURCE_EXHAUSTED
+// for a message over the limit, INTERNAL for one that cannot be read.
 func receiveError(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
@@ -190,7 +190,8 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	}
 	if !f.Simulated {
 		f.Capture.Conflict = st.camera.Claim(f.View)
-		if stated != f.View { // two stations on the default name state no view, and their recipes may name different ones
+		// two stations on the default name state no view, and their recipes may name different ones
+		if stated != f.View {
 			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.Claim(stated))
 		}
 	}

@@ -96,8 +96,8 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 	}
 }
 
-// TestFramesFollowTheJobOrder: it fills in what camera and frame leave empty, from the next frame on, and a camera that names no recipe is
-// told of the terms.
+// TestFramesFollowTheJobOrder: it fills in what camera and frame leave empty, from the next frame on, and a camera that
+// names no recipe is told of the terms.
 func TestFramesFollowTheJobOrder(t *testing.T) {
 	d := open(t, nil)
 	set := func(o inspection.JobOrder) {

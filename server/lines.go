@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// What follows stands before whatever the node recorded, and shows a caller his own lines alone. What belongs to another line is not
-// there for him: a refusal would tell that it exists.
+// What follows stands before whatever the node recorded, and shows a caller his own lines alone. What belongs to
+// another line is not there for him: a refusal would tell that it exists.
 
 type linesOfResults struct{ Results }
 
@@ -129,8 +129,8 @@ func (l linesOfParts) visible(ctx context.Context, id inspection.ResultID) error
 	return err
 }
 
-// ownLines narrows the lines that are asked for, none being all, to those of the caller. ErrForbidden where none is left, because no line
-// would be all of them again.
+// ownLines narrows the lines that are asked for, none being all, to those of the caller. ErrForbidden where none is
+// left, because no line would be all of them again.
 func ownLines(ctx context.Context, asked []string) ([]string, error) {
 	who := access.Caller(ctx)
 	switch {

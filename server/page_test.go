@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// TestThePageHasAPolicyOfItsOwn: the page may load and ask for what the node serves. What cameras and people sent stays in the
-// sandbox, and the page takes no path from the API.
+// TestThePageHasAPolicyOfItsOwn: the page may load and ask for what the node serves. What cameras and people sent stays
+// in the sandbox, and the page takes no path from the API.
 func TestThePageHasAPolicyOfItsOwn(t *testing.T) {
 	page := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, "page of "+r.URL.Path) })
 	d := openWith(t, nil, func(d *server.Deps) { d.Page = page })

@@ -141,8 +141,9 @@ func TestInterlock(t *testing.T) {
 		status int
 		word   string
 	}{
-		"serial=GOOD%2F1&line=l&station=s":                                    {http.StatusOK, ""},
-		"serial=GOOD%2F1%0D%0A&line=l&station=s":                              {http.StatusOK, ""}, // as a scanner sends it
+		"serial=GOOD%2F1&line=l&station=s": {http.StatusOK, ""},
+		// as a scanner sends it
+		"serial=GOOD%2F1%0D%0A&line=l&station=s":                              {http.StatusOK, ""},
 		"serial=GOOD%2F1&line=l&station=s&recipe=pcb":                         {http.StatusOK, ""},
 		"serial=GOOD%2F1&line=l&station=s&recipe=other":                       {http.StatusConflict, "RECIPE"},
 		"serial=GOOD%2F1&line=l&station=s&since=2026-01-01T00:00:00Z":         {http.StatusConflict, "OLD"},
@@ -213,7 +214,8 @@ func TestPartsAreListed(t *testing.T) {
 	}
 }
 
-// TestChangesOfPartsAreWaitedFor: an answer waits until there is a change, and no longer than it is told; a watch goes on.
+// TestChangesOfPartsAreWaitedFor: an answer waits until there is a change, and no longer than it is told; a watch goes
+// on.
 func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	d := open(t, nil)
 	d.parts.rows = []inspection.Part{partOf("A", inspection.Pass)}
@@ -236,7 +238,8 @@ func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	// The watch waits now; closing the server ends it.
 }
 
-// TestPartsAreWritten: a serial that was read later and a person's word come by HTTP as by gRPC, and from no other site's page.
+// TestPartsAreWritten: a serial that was read later and a person's word come by HTTP as by gRPC, and from no other
+// site's page.
 func TestPartsAreWritten(t *testing.T) {
 	d := open(t, nil)
 	d.parts.rows = []inspection.Part{partOf("", inspection.Pass)}

@@ -20,8 +20,8 @@ type peerService struct {
 	srv *Server
 }
 
-// Judge implements the service. What is wrong with the frame, or with this node, is said in the answer; a status is for what is no
-// question at all.
+// Judge implements the service. What is wrong with the frame, or with this node, is said in the answer; a status is for
+// what is no question at all.
 func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.PeerAnswer]) error {
 	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
 		return status.Errorf(codes.FailedPrecondition, "the caller has protocol %d and node %s has %d: upgrade the older one",

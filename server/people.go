@@ -10,11 +10,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sessionCookie holds a session's token. Browsers take a cookie of that prefix only over TLS and from this host itself, and scripts cannot
-// read it.
+// sessionCookie holds a session's token. Browsers take a cookie of that prefix only over TLS and from this host itself,
+// and scripts cannot read it.
 const sessionCookie = "__Host-assay"
 
-// identifyRequest returns who asks, by his key, his session or his connection, and a context that ends when he may no longer.
+// identifyRequest returns who asks, by his key, his session or his connection, and a context that ends when he may no
+// longer.
 func (s *Server) identifyRequest(r *http.Request) (access.Principal, context.Context, error) {
 	authorization := r.Header.Get("Authorization")
 	// Browsers send cookies to every port of a host: where nobody has to log in, one of another node says nothing.

@@ -36,7 +36,8 @@ func TestPythonClient(t *testing.T) {
 	})
 	scene := newScene()
 	second.desk.hook = scene.judge
-	var full sync.WaitGroup // the first answers wait until all credits are used: a client that ignores them is found out
+	// the first answers wait until all credits are used: a client that ignores them is found out
+	var full sync.WaitGroup
 	full.Add(3)
 	var arrived atomic.Int64
 	first.desk.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
@@ -67,7 +68,8 @@ func TestPythonClient(t *testing.T) {
 		serials = append(serials, fmt.Sprintf("good-%02d", i))
 	}
 	serials = append(serials, "unrecorded", "invalid", "toobig")
-	for i := range 6 { // three credits: by the last of them the one that is not recorded has its answer, and does not die unanswered
+	// three credits: by the last of them the one that is not recorded has its answer, and does not die unanswered
+	for i := range 6 {
 		serials = append(serials, fmt.Sprintf("between-%d", i))
 	}
 	serials = append(serials, "killer", "after-1", "after-2")
@@ -291,8 +293,8 @@ func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
 	}
 }
 
-// The first bytes say what a picture is, whatever its name; arrays of pixels go as they are; the rest is for the node to
-// record. And a verdict is a word, true for PASS alone.
+// The first bytes say what a picture is, whatever its name; arrays of pixels go as they are; the rest is for the node
+// to record. And a verdict is a word, true for PASS alone.
 func TestPythonClientTakesPicturesAsTheyCome(t *testing.T) {
 	d := open(t, nil)
 	const script = `

@@ -20,15 +20,16 @@ const timeFormat = time.RFC3339Nano
 // maxQuery bounds a query string in bytes: every parameter at its longest, percent-encoded, fits.
 const maxQuery = 8 << 10
 
-// parseQuery reads the query string of GET /v1/results: the fields of ResultFilter and ListResultsRequest under their own
-// names, verdict as often as there are verdicts to look for, times as RFC 3339, simulated as exclude, only or include.
-// The error is ErrInvalid and names the parameter.
+// parseQuery reads the query string of GET /v1/results: the fields of ResultFilter and ListResultsRequest under their
+// own names, verdict as often as there are verdicts to look for, times as RFC 3339, simulated as exclude, only or
+// include. The error is ErrInvalid and names the parameter.
 func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
 	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
 	return req, readQuery(raw, queryFields(req))
 }
 
-// readQuery reads a query string by its parameters, each with what it sets. The error is ErrInvalid and names the parameter.
+// readQuery reads a query string by its parameters, each with what it sets. The error is ErrInvalid and names the
+// parameter.
 func readQuery(raw string, fields map[string]func(string) error) error {
 	if len(raw) > maxQuery {
 		return fmt.Errorf("%w: the query has %d bytes: at most %d are allowed", inspection.ErrInvalid, len(raw), maxQuery)

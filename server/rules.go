@@ -21,7 +21,8 @@ import (
 // A server with a call that stands here twice, or not at all, does not start.
 var rules = rulebook{
 	{access.Anybody, shared}: {
-		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch", // of the node itself; of recipes see healthService
+		// of the node itself; of recipes see healthService
+		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
 		"GET /healthz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
 		"POST /v1/login", "POST /v1/logout",
@@ -148,8 +149,8 @@ func (s *Server) methods() (names []string) {
 	return names
 }
 
-// admit decides on a gRPC call when its headers are there. An interceptor would run after the message of a unary call was taken into
-// memory, from a stranger too.
+// admit decides on a gRPC call when its headers are there. An interceptor would run after the message of a unary call
+// was taken into memory, from a stranger too.
 func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
 	right, ok := s.rights[call.FullMethodName]
 	if !ok {
@@ -185,8 +186,8 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 	return admitted, nil
 }
 
-// endsWithCredential ends a stream when whatever let its client in does. The transport's own context must not end for that: gRPC would
-// answer that the call was cancelled, before anybody could say why.
+// endsWithCredential ends a stream when whatever let its client in does. The transport's own context must not end for
+// that: gRPC would answer that the call was cancelled, before anybody could say why.
 func endsWithCredential(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	valid, ok := stream.Context().Value(validKey{}).(context.Context)
 	if !ok {

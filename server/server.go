@@ -94,7 +94,8 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		MaxHeaderBytes:    32 << 10,
 		ErrorLog:          log.New(&sampledLog{log: s.log}, "", 0),
 		ConnContext:       withConn,
-		HTTP2:             &http.HTTP2Config{MaxReadFrameSize: 16 << 10}, // a frame's buffer is allocated before its bytes arrive
+		// a frame's buffer is allocated before its bytes arrive
+		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10},
 	}
 	return s, nil
 }
@@ -237,8 +238,8 @@ func (s *Server) Serve() error {
 	return g.Wait()
 }
 
-// Close takes no more frames, answers those that were taken, and ends streams with UNAVAILABLE. When ctx ends before all
-// is answered it ends the rest at once. It may be called more than once.
+// Close takes no more frames, answers those that were taken, and ends streams with UNAVAILABLE. When ctx ends before
+// all is answered it ends the rest at once. It may be called more than once.
 func (s *Server) Close(ctx context.Context) error {
 	s.drainOnce.Do(func() { close(s.draining) })
 	stopped := make(chan struct{})

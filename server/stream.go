@@ -135,8 +135,8 @@ type told struct {
 	recipe    string          // of the station's job order
 }
 
-// live sends signs of life until the stream ends, however long models and disk take, a new Welcome when the other nodes are no
-// longer those of the last one, and the recipe of a new job order.
+// live sends signs of life until the stream ends, however long models and disk take, a new Welcome when the other nodes
+// are no longer those of the last one, and the recipe of a new job order.
 func (st *stream) live(told told) {
 	tick := time.NewTicker(aliveEvery)
 	defer tick.Stop()
@@ -206,7 +206,8 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 		defer s.inFlight.Add(-1)
 		if answer, ok := st.inspect(job, refused); ok {
 			s.metrics.answered(answer)
-			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG() // a gate waits for the answer, and a person looks later
+			// a gate waits for the answer, and a person looks later
+			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG()
 			st.put(outgoing{answer: true, msg: &assayv1.InspectResponse{
 				Message: &assayv1.InspectResponse_Answer{Answer: proto.FromAnswer(answer)},
 			}})
@@ -219,8 +220,8 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 	return nil
 }
 
-// sized states the size that a picture's header declares where the camera stated none: it is recorded with the result, also
-// where nobody judges the frame. What is wrong with the picture is its judge's to say.
+// sized states the size that a picture's header declares where the camera stated none: it is recorded with the result,
+// also where nobody judges the frame. What is wrong with the picture is its judge's to say.
 func (s *Server) sized(im inspection.Image) inspection.Image {
 	if im.Width == 0 && im.Height == 0 {
 		if h, err := imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)}); err == nil {
@@ -281,8 +282,8 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 	})
 }
 
-// note records something beside the receiver and tells the camera when it is on disk. When it is not, the camera, which is
-// not told, sends it again.
+// note records something beside the receiver and tells the camera when it is on disk. When it is not, the camera, which
+// is not told, sends it again.
 func (st *stream) note(kind string, recorded *assayv1.Recorded, record func() error) error {
 	select {
 	case st.notes <- struct{}{}:

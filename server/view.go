@@ -101,7 +101,8 @@ func (s *Server) referenceSource(r *http.Request) (source, error) {
 	}}, err
 }
 
-// boxOf reads box=x1,y1,x2,y2 in px, all of the picture without it, and width. What lies outside the picture is cut off.
+// boxOf reads box=x1,y1,x2,y2 in px, all of the picture without it, and width. What lies outside the picture is cut
+// off.
 func boxOf(r *http.Request) (part, error) {
 	q := r.URL.Query()
 	width := largestView
@@ -149,8 +150,8 @@ func within(size image.Point, width int) image.Point {
 	return image.Pt(side(size.X), side(size.Y))
 }
 
-// tileOf reads a tile's level, column and row. The highest level has the picture's own pixels, each lower one half as many a
-// side, and level 0 is one pixel.
+// tileOf reads a tile's level, column and row. The highest level has the picture's own pixels, each lower one half as
+// many a side, and level 0 is one pixel.
 func tileOf(r *http.Request) (part, error) {
 	level, err := strconv.Atoi(r.PathValue("level"))
 	x, y, _ := strings.Cut(r.PathValue("place"), "_")
@@ -173,8 +174,8 @@ func tileOf(r *http.Request) (part, error) {
 	}, nil
 }
 
-// viewer decodes and cuts on one thread, which gives way to judging (ADR 0012). Decoded pictures are held for a while, because
-// tiles of one picture are asked for together.
+// viewer decodes and cuts on one thread, which gives way to judging (ADR 0012). Decoded pictures are held for a while,
+// because tiles of one picture are asked for together.
 type viewer struct {
 	limits  imaging.Limits
 	log     *slog.Logger
@@ -300,7 +301,8 @@ func (s *shown) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, error)
 	return p, nil
 }
 
-// drop frees the pictures that were not used for longest: all but the first few where the rest is more than so many bytes.
+// drop frees the pictures that were not used for longest: all but the first few where the rest is more than so many
+// bytes.
 func (s *shown) drop(few, most int) {
 	for i, d := range *s {
 		if most -= len(d.picture.Bytes()); i >= few && most < 0 {

@@ -93,7 +93,8 @@ func TestTilesMakeThePicture(t *testing.T) {
 			for column := range (width + tileSize - 1) / tileSize {
 				im := d.seen(t, fmt.Sprintf("/v1/results/%s/tiles/%d/%d_%d", nobody, level, column, row))
 				want := image.Pt(min(tileSize, width-column*tileSize), min(tileSize, height-row*tileSize))
-				x, y := (column*tileSize)<<down+1<<down/2, (row*tileSize)<<down+1<<down/2 // the middle of the first pixel
+				// the middle of the first pixel
+				x, y := (column*tileSize)<<down+1<<down/2, (row*tileSize)<<down+1<<down/2
 				if im.Bounds().Size() != want || level > 4 && !near(im, 0, 0, 255*x/w, 255*y/h) {
 					t.Errorf("level %d, %d_%d: got %v, first colour %v; want %v, %d %d", level, column, row, im.Bounds().Size(), im.At(0, 0), want, 255*x/w, 255*y/h)
 				}

@@ -17,9 +17,9 @@ import (
 // lostAndFound is in the root of a file system that is otherwise empty.
 const lostAndFound = "lost+found"
 
-// Copy copies a data directory to a backup, or a backup to a data directory. A node may run on from meanwhile; to must be
-// empty or missing. The copy is on disk when Copy returns nil, and a node that starts on it knows that it was restored.
-// Both Copy and Open refuse a copy that was interrupted.
+// Copy copies a data directory to a backup, or a backup to a data directory. A node may run on from meanwhile; to must
+// be empty or missing. The copy is on disk when Copy returns nil, and a node that starts on it knows that it was
+// restored. Both Copy and Open refuse a copy that was interrupted.
 func Copy(ctx context.Context, from, to string) error {
 	if refuseShared(from) != nil {
 		return fmt.Errorf("the results of %s are in a shared database: back that up with PostgreSQL's tools, and copy the directory as files", from)
@@ -36,8 +36,8 @@ func Copy(ctx context.Context, from, to string) error {
 	if err != nil {
 		return err
 	}
-	// The database goes first: an image without a row is removed at the next start, but a row without its image is a loss.
-	// FORMAT goes last and says that the copy is complete.
+	// The database goes first: an image without a row is removed at the next start, but a row without its image is a
+	// loss. FORMAT goes last and says that the copy is complete.
 	for _, step := range [...]func() error{
 		func() error {
 			return copyDatabase(ctx, filepath.Join(from, databaseFile), filepath.Join(to, databaseFile))

@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ballast is a file that does nothing but take room. On a disk without a free byte the database cannot even note that an
-// image is given up, so nothing could ever be given up: then the ballast goes first.
+// ballast is a file that does nothing but take room. On a disk without a free byte the database cannot even note that
+// an image is given up, so nothing could ever be given up: then the ballast goes first.
 type ballast struct {
 	path string
 	size int64
@@ -20,7 +20,8 @@ type ballast struct {
 	held bool
 }
 
-// take makes the file, where free bytes beyond reserve allow it. It costs a write of size once, and nothing when it is there.
+// take makes the file, where free bytes beyond reserve allow it. It costs a write of size once, and nothing when it is
+// there.
 func (b *ballast) take(dir string, reserve int64) error {
 	if b.isHeld() {
 		return nil

@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/store/storetest"
 )
 
-// BenchmarkCommit measures groups of model verdicts, one in eight with a called defect, each with its announcement beside
-// it or not: frames/s, and the 99th percentile of a commit in microseconds.
+// BenchmarkCommit measures groups of model verdicts, one in eight with a called defect, each with its announcement
+// beside it or not: frames/s, and the 99th percentile of a commit in microseconds.
 func BenchmarkCommit(b *testing.B) {
 	for _, group := range []int{1, 8, 32, 128} {
 		b.Run(fmt.Sprintf("group=%d", group), func(b *testing.B) {
@@ -72,7 +72,8 @@ func BenchmarkLookup(b *testing.B) {
 	}
 }
 
-// BenchmarkList measures a page of 100 results out of 20000, without a filter, of a time, of one camera and of failures.
+// BenchmarkList measures a page of 100 results out of 20000, without a filter, of a time, of one camera and of
+// failures.
 func BenchmarkList(b *testing.B) {
 	s := openBench(b)
 	first := storetest.Entry(1, inspection.Pass).Received

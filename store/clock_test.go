@@ -10,7 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// A clock that was set back while no node ran is noticed by what was recorded last, and what comes then is not in doubt.
+// A clock that was set back while no node ran is noticed by what was recorded last, and what comes then is not in
+// doubt.
 func TestAClockThatWasSetBackWhileTheNodeWasOff(t *testing.T) {
 	dir := t.TempDir()
 	start := func(ahead time.Duration) *Store {

@@ -18,9 +18,10 @@ import (
 // benchRows are in the database before anything is measured: an index of a day's ids does not fit one page.
 const benchRows = 50_000
 
-// BenchmarkRecord measures what recording a frame costs a node that has recorded for a while: processor time of the whole
-// process, bytes written to the write-ahead log and the database (checkpoints included) and write calls, all per frame.
-// load: as the load generator sends them, with a serial. line: with lot, work order, run and an image that is kept.
+// BenchmarkRecord measures what recording a frame costs a node that has recorded for a while: processor time of the
+// whole process, bytes written to the write-ahead log and the database (checkpoints included) and write calls, all per
+// frame. load: as the load generator sends them, with a serial. line: with lot, work order, run and an image that is
+// kept.
 func BenchmarkRecord(b *testing.B) {
 	for _, kind := range []string{"load", "line"} {
 		var s *store.Store // opened and filled by the first that runs, closed after the last

@@ -30,7 +30,8 @@ type ConsumerLease struct {
 // LeasesConsumers reports whether other nodes may notify the same consumers.
 func (s *Store) LeasesConsumers() bool { return s.cfg.shared() }
 
-// AcquireConsumer takes a consumer's lease for ttl, unless another node holds it. It returns the saved state either way.
+// AcquireConsumer takes a consumer's lease for ttl, unless another node holds it. It returns the saved state either
+// way.
 func (s *Store) AcquireConsumer(ctx context.Context, name, settings string, ttl time.Duration) (c Consumer, l ConsumerLease, err error) {
 	var taken bool
 	read := func(ctx context.Context, q querier) error {

@@ -10,7 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Consumer is somebody who is told of parts. Its place in the order of their events is all that is kept for it: there is no queue.
+// Consumer is somebody who is told of parts. Its place in the order of their events is all that is kept for it: there
+// is no queue.
 type Consumer struct {
 	Name         string
 	Cursor       uint64    // it has heard of all events up to this one; see inspection.Part.Event

@@ -17,14 +17,15 @@ import (
 // Empty files in the data directory that tell a restored database from the one that the node left.
 const (
 	restoredFile = "RESTORED" // the database is a backup, and does not say so itself yet
-	startPrefix  = "START-"   // and the number of the last start; a backup that is copied over the directory leaves it there
+	// and the number of the last start; a backup that is copied over the directory leaves it there
+	startPrefix = "START-"
 )
 
 // formerMember is the file id that a migration gives to the database of a former cluster node.
 const formerMember = "cluster"
 
-// markVacuumCopy notices a database that VACUUM INTO wrote: unlike a node's, it is not in WAL mode. Opening it erases that
-// sign, so it is kept in a file first.
+// markVacuumCopy notices a database that VACUUM INTO wrote: unlike a node's, it is not in WAL mode. Opening it erases
+// that sign, so it is kept in a file first.
 func markVacuumCopy(dir string) error {
 	f, err := os.Open(filepath.Join(dir, databaseFile))
 	if err != nil {
@@ -86,8 +87,8 @@ func (f fileState) evidence(recorded fileState) string {
 	return ""
 }
 
-// recordStart begins a history, and holds earlier parts where the database is a copy. Every start begins a history, so that
-// cursors also notice a restore that leaves no sign, such as that of a disk image.
+// recordStart begins a history, and holds earlier parts where the database is a copy. Every start begins a history, so
+// that cursors also notice a restore that leaves no sign, such as that of a disk image.
 func (s *Store) recordStart(ctx context.Context) error {
 	if s.cfg.shared() { // the data directory says nothing of that database
 		return s.w.transact(ctx, (*tx).beginHistory)

@@ -25,8 +25,8 @@ import (
 // crashDirEnv turns the test binary into the process that is killed.
 const crashDirEnv = "ASSAY_STORE_CRASH_DIR"
 
-// crashChild commits groups and hands images over until it is killed. It prints the first and last seq of a group once it
-// is on disk, and nothing before.
+// crashChild commits groups and hands images over until it is killed. It prints the first and last seq of a group once
+// it is on disk, and nothing before.
 func crashChild(dir string) int {
 	fail := func(err error) int {
 		fmt.Fprintln(os.Stderr, err)
@@ -69,8 +69,8 @@ func crashChild(dir string) int {
 	}
 }
 
-// TestKilledAtAnyMomentLosesNothing kills a process that commits, again and again on one data directory: all that it had
-// acknowledged is there, groups are whole, the database is sound, and no row says kept of bytes that are not there.
+// TestKilledAtAnyMomentLosesNothing kills a process that commits, again and again on one data directory: all that it
+// had acknowledged is there, groups are whole, the database is sound, and no row says kept of bytes that are not there.
 // SIGKILL leaves the page cache alone, so this is about order and atomicity; that each commit waits for the disk is
 // TestEveryCommitIsSynced's.
 func TestKilledAtAnyMomentLosesNothing(t *testing.T) {

@@ -41,8 +41,8 @@ func networkFS(path string) string {
 	return ""
 }
 
-// fileID returns what tells a file from its copies: inode and time of birth. Both outlast a rename, a change of owner, a
-// reboot and a mount elsewhere. It is empty on file systems that are not known to keep them.
+// fileID returns what tells a file from its copies: inode and time of birth. Both outlast a rename, a change of owner,
+// a reboot and a mount elsewhere. It is empty on file systems that are not known to keep them.
 func fileID(path string) string {
 	var fs unix.Statfs_t
 	var st unix.Statx_t

@@ -9,7 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// A data directory needs flock and statfs as Linux has them; elsewhere the programs build and the store refuses to open.
+// A data directory needs flock and statfs as Linux has them; elsewhere the programs build and the store refuses to
+// open.
 func lockExclusive(*os.File) error {
 	return fmt.Errorf("%w: the store runs on Linux only", inspection.ErrUnavailable)
 }

@@ -107,8 +107,8 @@ func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 	t.Logf("%d frames recorded, %d refused over 3 full disks", len(recorded), len(refused))
 }
 
-// TestImagesOnAFullDisk: what the disk does not take is shed and says so, what was kept stays whole, and giving images up
-// works on a disk without a single free byte.
+// TestImagesOnAFullDisk: what the disk does not take is shed and says so, what was kept stays whole, and giving images
+// up works on a disk without a single free byte.
 func TestImagesOnAFullDisk(t *testing.T) {
 	disk := smallDisk(t, "16m")
 	dir := filepath.Join(disk, "data")
@@ -141,13 +141,15 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if st.FreeBytes < 2*size || st.Images[inspection.ImageKept].Count < many/2 { // twice the ballast and the reserve are 9 images
+	// twice the ballast and the reserve are 9 images
+	if st.FreeBytes < 2*size || st.Images[inspection.ImageKept].Count < many/2 {
 		t.Errorf("got %d bytes free and %d images kept: want %d free, and no more given up than that takes", st.FreeBytes, st.Images[inspection.ImageKept].Count, 2*size)
 	}
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	if err := im.Retain(t.Context()); err != nil { // takes the ballast again, as it does every second while images are refused
+	// takes the ballast again, as it does every second while images are refused
+	if err := im.Retain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	im.Keep(withImage(t, s, many+3, inspection.Fail, size, nil))
@@ -173,8 +175,8 @@ func leave(t *testing.T, disk string, bytes int64) {
 	}
 }
 
-// TestImagesAreKeptAgainOnADiskDownToItsReserve: with free bytes between the reserve and what the ballast needs, and with
-// fewer beyond the reserve than a picture has, older images go, the ballast is made and new ones are kept.
+// TestImagesAreKeptAgainOnADiskDownToItsReserve: with free bytes between the reserve and what the ballast needs, and
+// with fewer beyond the reserve than a picture has, older images go, the ballast is made and new ones are kept.
 func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 	const size, ballast, minFree, many = 300_000, 1 << 20, 2 << 20, 20
 	for name, c := range map[string]struct {
@@ -232,8 +234,8 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 	}
 }
 
-// TestImagesThatCannotBeKeptAreSaid: where nothing is left to be given up for the ballast, the status has the remedy, and
-// following it is enough.
+// TestImagesThatCannotBeKeptAreSaid: where nothing is left to be given up for the ballast, the status has the remedy,
+// and following it is enough.
 func TestImagesThatCannotBeKeptAreSaid(t *testing.T) {
 	const size, ballast, minFree = 300_000, 1 << 20, 4 << 20
 	disk := smallDisk(t, "24m")

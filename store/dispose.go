@@ -14,11 +14,13 @@ import (
 // automatic is the author of the withdrawals that the store makes itself.
 const automatic = "assay"
 
-// Dispose adds what a person says to a result, all words or none, durable on return, and returns the result as it then is,
-// without the pictures of heatmaps. Dispositions count in the order of recording; one without a time gets the store's.
+// Dispose adds what a person says to a result, all words or none, durable on return, and returns the result as it then
+// is, without the pictures of heatmaps. Dispositions count in the order of recording; one without a time gets the
+// store's.
 //
-// A word that is there already is not added again. ErrExists when another one has its id, ErrNotFound when there is no such
-// result, ErrInvalid for a word that is none or that names what is not there, ErrStale by inspection.Disposition.Admit.
+// A word that is there already is not added again. ErrExists when another one has its id, ErrNotFound when there is no
+// such result, ErrInvalid for a word that is none or that names what is not there, ErrStale by
+// inspection.Disposition.Admit.
 func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Result, error) {
 	var r *row
 	err := s.w.transact(ctx, func(t *tx) (err error) {
@@ -34,8 +36,9 @@ func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, words ...in
 	return r.Result, nil
 }
 
-// DisposePart says the same words of each frame of a part, all or none, and returns the part as it then is; a view that is missing stays
-// missing. The words are of whole frames, see inspection.Disposition.OfWhole. The part is found by the result id of any of its frames.
+// DisposePart says the same words of each frame of a part, all or none, and returns the part as it then is; a view that
+// is missing stays missing. The words are of whole frames, see inspection.Disposition.OfWhole. The part is found by the
+// result id of any of its frames.
 //
 // The revision that a disposition states is the part's. One that is sent again does not reach frames that came since:
 // its author never saw them.
@@ -201,7 +204,8 @@ func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 		if !slices.ContainsFunc(r.Dispositions, func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID }) {
 			return fmt.Errorf("%w: word %q cannot be withdrawn: nobody said it of this result", inspection.ErrInvalid, d.Of)
 		}
-	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad: // they refer to nothing
+	// they refer to nothing
+	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:
 	}
 	return nil
 }

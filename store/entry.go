@@ -6,7 +6,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// item is an entry made ready for its transaction: checked, encoded, with nothing left that can be wrong about it alone.
+// item is an entry made ready for its transaction: checked, encoded, with nothing left that can be wrong about it
+// alone.
 type item struct {
 	*inspection.Entry
 	id        inspection.ResultID

@@ -38,7 +38,8 @@ func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection
 	return r.Result, nil
 }
 
-// LastImage returns the XXH128 of the last picture that was recorded of a key's camera, whatever the session; empty where there is none.
+// LastImage returns the XXH128 of the last picture that was recorded of a key's camera, whatever the session; empty
+// where there is none.
 func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error) {
 	err = s.snapshot(ctx, s.own, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT image_xxh128 FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera = ?3 AND image_xxh128 <> '' ORDER BY received DESC, n DESC LIMIT 1",

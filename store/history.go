@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// history is a stretch of revisions, up to the first one of the next history. Two copies of a database share the histories
-// from before the copy, and none that began later.
+// history is a stretch of revisions, up to the first one of the next history. Two copies of a database share the
+// histories from before the copy, and none that began later.
 type history struct {
 	id    string
 	first uint64

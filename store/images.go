@@ -23,13 +23,14 @@ import (
 
 // ImagesConfig says how image files are written and which stay. The zero value keeps everything until the disk is full.
 type ImagesConfig struct {
-	QueueBytes  int64         // bytes of pictures that may wait for the disk; 0 means 64 MiB
-	SyncEvery   time.Duration // how long a picture may wait for its group to be synced; 0 means 50 ms
-	PassDays    int           // days to keep images of PASS and of simulated frames; 0 means no limit
-	Days        int           // days to keep all other images; 0 means no limit
-	Budget      int64         // bytes that images may take; 0 means no limit
-	MinFree     int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
-	Ballast     int64         // bytes of a file that is given up when the disk is so full that no image can be; 0 means 8 MiB
+	QueueBytes int64         // bytes of pictures that may wait for the disk; 0 means 64 MiB
+	SyncEvery  time.Duration // how long a picture may wait for its group to be synced; 0 means 50 ms
+	PassDays   int           // days to keep images of PASS and of simulated frames; 0 means no limit
+	Days       int           // days to keep all other images; 0 means no limit
+	Budget     int64         // bytes that images may take; 0 means no limit
+	MinFree    int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
+	// bytes of a file that is given up when the disk is so full that no image can be; 0 means 8 MiB
+	Ballast     int64
 	RetainEvery time.Duration // how often retention looks; 0 means a minute
 
 	ResultDays int           // days to keep results in a shared database, and so their images at most; 0 means no limit
@@ -86,9 +87,9 @@ type Picture struct {
 // must reports whether the picture goes before those of good and simulated frames when there is no room for all.
 func (p Picture) must() bool { return p.Verdict != inspection.Pass && !p.Simulated }
 
-// Images keeps frames' bytes as files, exactly as they came, behind the line's back: what Keep takes is written, synced in
-// groups and then marked kept in the result's row, with their SHA-256. A row says kept only of bytes that are on disk under
-// it. It is safe for concurrent use.
+// Images keeps frames' bytes as files, exactly as they came, behind the line's back: what Keep takes is written, synced
+// in groups and then marked kept in the result's row, with their SHA-256. A row says kept only of bytes that are on
+// disk under it. It is safe for concurrent use.
 type Images struct {
 	cfg     ImagesConfig
 	store   *Store
@@ -130,7 +131,8 @@ type Images struct {
 const tmpDir = "tmp"
 
 // NewImages takes the image files of s's data directory into use. It brings what was pending when the node stopped to
-// kept or lost before it returns, and checks the other files behind the scenes. Close stops it; it must be closed before s.
+// kept or lost before it returns, and checks the other files behind the scenes. Close stops it; it must be closed
+// before s.
 func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger, reg prometheus.Registerer) (*Images, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -172,9 +174,9 @@ func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger
 	return im, nil
 }
 
-// Keep takes a picture to be written and returns at once. The bytes are lent for the call: Keep takes its own reference.
-// When more wait than the queue may hold, pictures of PASS and simulated frames are shed first, then the new one itself.
-// After Close nothing is taken; such a picture is reconciled at the next start.
+// Keep takes a picture to be written and returns at once. The bytes are lent for the call: Keep takes its own
+// reference. When more wait than the queue may hold, pictures of PASS and simulated frames are shed first, then the new
+// one itself. After Close nothing is taken; such a picture is reconciled at the next start.
 func (im *Images) Keep(p Picture) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
@@ -208,8 +210,8 @@ func (im *Images) Close() error {
 	return im.root.Close()
 }
 
-// Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are not
-// kept on this node or in the bucket; the ImageInfo then says why, or where they are.
+// Open opens a result's image, to be closed by the caller. ErrNotFound when there is no such result or its bytes are
+// not kept on this node or in the bucket; the ImageInfo then says why, or where they are.
 func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	var content io.ReadSeekCloser
 	info, err := im.kept(ctx, id)
@@ -237,8 +239,8 @@ func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.
 	return r.Image, nil
 }
 
-// openKept opens an image that was kept when its row was read. Where its file is gone the row is read again, for the image
-// may have been given up meanwhile.
+// openKept opens an image that was kept when its row was read. Where its file is gone the row is read again, for the
+// image may have been given up meanwhile.
 func (im *Images) openKept(ctx context.Context, id inspection.ResultID, info inspection.ImageInfo) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	f, err := im.root.Open(info.Ref)
 	if errors.Is(err, fs.ErrNotExist) {

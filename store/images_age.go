@@ -10,20 +10,23 @@ import (
 
 const (
 	oneDay = 24 * time.Hour
-	// checkpointEvery is how often the store's time is recorded, and so how much longer than its days an image may stay.
+	// checkpointEvery is how often the store's time is recorded, and so how much longer than its days an image may
+	// stay.
 	checkpointEvery = time.Hour
-	// longestStop is the longest time between two runs that is believed: a long weekend. A longer one cannot be told from
-	// a clock that is ahead, and counts as none.
+	// longestStop is the longest time between two runs that is believed: a long weekend. A longer one cannot be told
+	// from a clock that is ahead, and counts as none.
 	longestStop = 4 * oneDay
-	// doubtfulStep is the step of the wall clock that puts it in doubt, for doubtFor: time for NTP or a person to set it.
+	// doubtfulStep is the step of the wall clock that puts it in doubt, for doubtFor: time for NTP or a person to set
+	// it.
 	doubtfulStep = oneDay
 	doubtFor     = time.Hour
 	// firstYear is before any release of this program. A clock that shows an earlier year was never set.
 	firstYear = 2025
 )
 
-// ageClock is the store's own time: the monotonic clock while a node runs, and believable stops. A deleted image does not
-// come back, so it must be old by this clock and by the wall clock. The zero value has not been read from the database.
+// ageClock is the store's own time: the monotonic clock while a node runs, and believable stops. A deleted image does
+// not come back, so it must be old by this clock and by the wall clock. The zero value has not been read from the
+// database.
 type ageClock struct {
 	loaded         bool
 	offset         time.Duration // the store's time minus ImagesConfig.Monotonic

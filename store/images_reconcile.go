@@ -17,8 +17,8 @@ import (
 // reconcileBatch is how many rows or files are looked at between two looks at the context.
 const reconcileBatch = 500
 
-// reconcilePending ends what the last run left open: unfinished files go, and a pending image is kept, with its SHA-256,
-// when all its bytes are there and lost when not. Nothing is recorded while it runs.
+// reconcilePending ends what the last run left open: unfinished files go, and a pending image is kept, with its
+// SHA-256, when all its bytes are there and lost when not. Nothing is recorded while it runs.
 func (im *Images) reconcilePending(ctx context.Context) error {
 	if err := im.root.RemoveAll(tmpDir); err != nil {
 		return fmt.Errorf("remove unfinished files: %w", err)
@@ -58,8 +58,8 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 	return nil
 }
 
-// whole returns the SHA-256 of an image's file that holds its bytes, and syncs it: the last run may not have come to it.
-// Empty: there is no such file, or it holds something else.
+// whole returns the SHA-256 of an image's file that holds its bytes, and syncs it: the last run may not have come to
+// it. Empty: there is no such file, or it holds something else.
 func (im *Images) whole(r imageRow) (string, error) {
 	f, err := im.root.Open(r.ref)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -102,8 +102,8 @@ func noKeptWithoutBytes(t *testing.T, s *store.Store, im *store.Images) {
 	}
 }
 
-// A frame whose key was announced before midnight and that came after it lies in the folder of its own day, and is found
-// there after a restart, kept or pending.
+// A frame whose key was announced before midnight and that came after it lies in the folder of its own day, and is
+// found there after a restart, kept or pending.
 func TestImagesOfAFrameAnnouncedTheDayBefore(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)

@@ -44,8 +44,8 @@ func (im *Images) retain(ctx context.Context) {
 }
 
 // Retain gives up what is older than its days, then what takes more room than the budget or leaves less free than
-// MinFree, the ballast and the pictures that had no room need: PASS and simulated images first, then reviewed ones, last what nobody has reviewed, the oldest first in each. It runs by
-// itself; calling it is for tests and operators.
+// MinFree, the ballast and the pictures that had no room need: PASS and simulated images first, then reviewed ones,
+// last what nobody has reviewed, the oldest first in each. It runs by itself; calling it is for tests and operators.
 func (im *Images) Retain(ctx context.Context) error {
 	select { // two at once would both see the same room missing, and give up twice as much
 	case im.retaining <- struct{}{}:
@@ -88,11 +88,12 @@ func (im *Images) makeRoom(ctx context.Context) error {
 	}
 }
 
-// over returns how many bytes must go, and why. Beyond its reserve the disk must have room for the pictures that had none
-// since the last look: where it is down to the reserve, no new one would ever fit.
+// over returns how many bytes must go, and why. Beyond its reserve the disk must have room for the pictures that had
+// none since the last look: where it is down to the reserve, no new one would ever fit.
 func (im *Images) over(ctx context.Context, wanted int64) (int64, string, error) {
 	if im.cfg.Budget > 0 {
-		before := im.keptBytes.Load() // what is marked from here on counts twice at most: a look too many, never one too few
+		// what is marked from here on counts twice at most: a look too many, never one too few
+		before := im.keptBytes.Load()
 		sums, err := im.store.sums(ctx)
 		if err != nil {
 			return 0, "", err
@@ -115,8 +116,8 @@ func (im *Images) over(ctx context.Context, wanted int64) (int64, string, error)
 }
 
 // giveUp marks images shed and then removes their files: a crash in between leaves a file too many, never a row that
-// says kept of bytes that are gone. A file that cannot be removed is an error after all others are: who wants room must not
-// go on giving images up for none.
+// says kept of bytes that are gone. A file that cannot be removed is an error after all others are: who wants room must
+// not go on giving images up for none.
 func (im *Images) giveUp(ctx context.Context, rows []imageRow, cause string) error {
 	marks := make([]mark, len(rows))
 	for i, r := range rows {

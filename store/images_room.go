@@ -87,8 +87,8 @@ func (im *Images) remedy(free, size int64) string {
 	return fmt.Sprintf("free %d MiB on the data disk", mibs)
 }
 
-// refuse gives a picture up for want of room and has retention make some. The log has when that begins; refusing says that
-// it was the disk that said so.
+// refuse gives a picture up for want of room and has retention make some. The log has when that begins; refusing says
+// that it was the disk that said so.
 func (g *group) refuse(p Picture, cause string, refusing bool) {
 	im := g.im
 	g.give(p, inspection.ImageShed, cause)

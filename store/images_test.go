@@ -46,7 +46,8 @@ func picture(seq uint64, size int) []byte {
 	return b
 }
 
-// withImage commits a frame with a pending image and returns the picture to keep. The buffer's bytes come in two pieces.
+// withImage commits a frame with a pending image and returns the picture to keep. The buffer's bytes come in two
+// pieces.
 func withImage(t *testing.T, s *store.Store, seq uint64, v inspection.Verdict, size int, change func(e *inspection.Entry)) store.Picture {
 	t.Helper()
 	data := picture(seq, size)
@@ -229,13 +230,15 @@ func equal(a, b []uint64) bool {
 
 func TestImagesShedOnesAreMarked(t *testing.T) {
 	s := open(t, t.TempDir())
-	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, MinFree: 1 << 60}) // there is never that much
+	// there is never that much
+	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, MinFree: 1 << 60})
 	p := withImage(t, s, 1, inspection.Fail, 1000, nil)
 	im.Keep(p)
 	until(t, "image to be shed", func() bool { return state(t, s, 1) == inspection.ImageShed })
 }
 
-// A kept image whose file somebody removed is lost from the first look on, and the row says so; one given up is no loss.
+// A kept image whose file somebody removed is lost from the first look on, and the row says so; one given up is no
+// loss.
 func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)

@@ -154,7 +154,8 @@ func (g *group) failed(p Picture, err error) {
 
 var errDigest = errors.New("size or XXH128 differ")
 
-// writeFile writes a picture, holds it against what its result says and computes its SHA-256. The caller owns the open file.
+// writeFile writes a picture, holds it against what its result says and computes its SHA-256. The caller owns the open
+// file.
 func (im *Images) writeFile(p Picture) (_ written, err error) {
 	w := written{picture: p, tmp: path.Join(tmpDir, fmt.Sprintf("%s.%d", p.ID, im.serial.Add(1)))}
 	w.file, err = im.root.OpenFile(w.tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)

@@ -36,8 +36,9 @@ type importer struct {
 	badImages int
 }
 
-// Import merges the SQLite data directory dir into the store, and leaves dir as it is. It may be repeated, also after an
-// error. No imported part passes while an import is incomplete: see AwaitedImports. No Images may be open on the store.
+// Import merges the SQLite data directory dir into the store, and leaves dir as it is. It may be repeated, also after
+// an error. No imported part passes while an import is incomplete: see AwaitedImports. No Images may be open on the
+// store.
 func (s *Store) Import(ctx context.Context, dir string) (ImportReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -86,8 +87,8 @@ func awaitedImports(ctx context.Context, q querier) ([]string, error) {
 	return readAll(ctx, q, scanValue[string], "SELECT name FROM imports WHERE done = 0 ORDER BY name")
 }
 
-// AwaitedImports names the directories whose import was interrupted, and the nodes that were in a cluster with an imported
-// one and have not been imported. Any of them may have a FAIL of an imported part.
+// AwaitedImports names the directories whose import was interrupted, and the nodes that were in a cluster with an
+// imported one and have not been imported. Any of them may have a FAIL of an imported part.
 func (s *Store) AwaitedImports(ctx context.Context) ([]string, error) {
 	return awaitedImports(ctx, s.own.db)
 }
@@ -191,8 +192,8 @@ func (im *importer) jobOrders(ctx context.Context) error {
 	return nil
 }
 
-// acts imports keys, accounts and certificates. One that is here changes only by a decision that is later by count and by
-// time, so an old directory does not undo a revocation.
+// acts imports keys, accounts and certificates. One that is here changes only by a decision that is later by count and
+// by time, so an old directory does not undo a revocation.
 func (im *importer) acts(ctx context.Context) error {
 	theirs, err1 := im.src.Acts(ctx)
 	ours, err2 := im.s.Acts(ctx)

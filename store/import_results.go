@@ -111,8 +111,8 @@ func (im *importer) judgement(t *tx, r *row, j inspection.Judgement) (int, error
 	return place, t.insertJudgement(r.n, place, r.Received.UnixMicro(), encoded)
 }
 
-// mergeDispositions appends those of another database. No order is known between decisions in two databases, so one that
-// would soften what its author never saw is withdrawn.
+// mergeDispositions appends those of another database. No order is known between decisions in two databases, so one
+// that would soften what its author never saw is withdrawn.
 func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places []int) error {
 	own, seen := len(r.Dispositions), map[string]string{} // from their ids to those here
 	unseen := inspection.Standing(r.Dispositions)

@@ -8,7 +8,8 @@ import (
 )
 
 // LatestRun returns the run of a serial at a station that decides, with all that the interlock must know of it. It is
-// one transaction and asks no other node. ErrNotFound where there is no run, ErrNotReady while a shared database is away.
+// one transaction and asks no other node. ErrNotFound where there is no run, ErrNotReady while a shared database is
+// away.
 func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	if inspection.IsNoRead(serial, s.cfg.NoRead) { // also where parts were recorded under it before it was listed
 		return inspection.Part{}, fmt.Errorf("store: %q stands for a code that was not read: %w", serial, inspection.ErrNotFound)

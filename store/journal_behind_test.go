@@ -13,7 +13,8 @@ func TestARefusedFrameDoesNotLengthenTheBacklog(t *testing.T) {
 	file, _, _, err := openJournalFile(t.Context(), s.cfg)
 	succeed(t, err)
 	defer file.db.Close()
-	j := &Journal{cfg: JournalConfig{Lease: DefaultLease}, store: s, file: file, last: 1} // catching up, without a lease
+	// catching up, without a lease
+	j := &Journal{cfg: JournalConfig{Lease: DefaultLease}, store: s, file: file, last: 1}
 	if err := j.Commit(t.Context(), newParts(1, 1)); !errors.Is(err, inspection.ErrNotReady) || j.last != 1 {
 		t.Errorf("got %v and %d records, want ErrNotReady and 1", err, j.last)
 	}

@@ -85,7 +85,8 @@ func entryAt(station, serial string, v inspection.Verdict) inspection.Entry {
 
 func (n *journalNode) commit(entries ...inspection.Entry) {
 	n.t.Helper()
-	n.eventually("the frame is recorded", func() error { return n.journal.Commit(n.t.Context(), entries) }) // as a camera does
+	// as a camera does
+	n.eventually("the frame is recorded", func() error { return n.journal.Commit(n.t.Context(), entries) })
 }
 
 func (n *journalNode) measure(station, serial string, v inspection.Verdict) inspection.ResultID {

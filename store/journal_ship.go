@@ -251,7 +251,8 @@ func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
 		return row, nil
 	}
 	j.store.log.Warn("the shared database was failed over or restored, and lost commits: they are shipped again", "records", max(known.position-row.position, 0))
-	if known.generation == t.server.generation || row.generation == t.server.generation { // it went back without a restart
+	// it went back without a restart
+	if known.generation == t.server.generation || row.generation == t.server.generation {
 		if err := t.beginGeneration(); err != nil {
 			return row, err
 		}

@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// The data directory: FORMAT names its layout, LOCK is held while a node uses it, assay.db is SQLite's, images/ holds the
-// frames' bytes as images/YYYY/MM/DD/<result id>.<format>, BALLAST is given up on a full disk, ID is the
-// store's name among others, where it was asked for.
+// The data directory: FORMAT names its layout, LOCK is held while a node uses it, assay.db is SQLite's, images/ holds
+// the frames' bytes as images/YYYY/MM/DD/<result id>.<format>, BALLAST is given up on a full disk, ID is the store's
+// name among others, where it was asked for.
 const (
 	databaseFile = "assay.db"
 	formatFile   = "FORMAT"
@@ -24,7 +24,8 @@ const (
 	formatWanted = "assay-data 1"
 )
 
-// layout makes or checks the data directory and returns the lock that it holds. Closing the lock gives the directory up.
+// layout makes or checks the data directory and returns the lock that it holds. Closing the lock gives the directory
+// up.
 func layout(dir string) (lock *os.File, err error) {
 	if err := os.MkdirAll(filepath.Join(dir, imagesDir), 0o750); err != nil {
 		return nil, fmt.Errorf("make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir", dir, err)
@@ -66,7 +67,8 @@ func checkFormat(dir string) error {
 	return nil
 }
 
-// private lets only the node's own user read the database: it says who may call. A file that SQLite makes beside it gets its mode.
+// private lets only the node's own user read the database: it says who may call. A file that SQLite makes beside it
+// gets its mode.
 func private(database string) error {
 	f, err := os.OpenFile(database, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -122,8 +124,8 @@ func syncDir(dir string) error {
 	return err
 }
 
-// ID returns what tells this store from all others, and is made when it is first asked for. A copy of the data directory has
-// the same.
+// ID returns what tells this store from all others, and is made when it is first asked for. A copy of the data
+// directory has the same.
 func (s *Store) ID() (string, error) {
 	path := filepath.Join(s.cfg.Dir, idFile)
 	b, err := os.ReadFile(path)

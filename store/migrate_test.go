@@ -90,7 +90,8 @@ func withWriter(t *testing.T, dir string, fn func(db *sql.DB)) {
 	}
 }
 
-// TestMigrateBringsTheSchemaForward: the next program's migration runs once, on the results that are there, and is logged.
+// TestMigrateBringsTheSchemaForward: the next program's migration runs once, on the results that are there, and is
+// logged.
 func TestMigrateBringsTheSchemaForward(t *testing.T) {
 	dir := recordedHere(t)
 	next, newest := nextSchemas(t, addColumns(1)...)
@@ -138,8 +139,8 @@ func TestMigrateFailsWhole(t *testing.T) {
 	}
 }
 
-// database is the database file of a data directory that nobody has open, less the two places of its header where SQLite
-// counts the times that it was written: the pragmas of a connection are counted there too.
+// database is the database file of a data directory that nobody has open, less the two places of its header where
+// SQLite counts the times that it was written: the pragmas of a connection are counted there too.
 func database(t *testing.T, dir string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(dir, databaseFile))
@@ -151,8 +152,8 @@ func database(t *testing.T, dir string) []byte {
 	return data
 }
 
-// TestOpenRefusesOtherSchemas: a database of another program is refused with the ways out, and stays as it is: one that has
-// come to versions that this program does not know, and those from before the first release, at versions 1 to 6.
+// TestOpenRefusesOtherSchemas: a database of another program is refused with the ways out, and stays as it is: one that
+// has come to versions that this program does not know, and those from before the first release, at versions 1 to 6.
 func TestOpenRefusesOtherSchemas(t *testing.T) {
 	ours, newest := nextSchemas(t)
 	refuse := func(version int, theirs fs.FS, dir string) {

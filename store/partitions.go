@@ -12,7 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The shared database is partitioned by periods of recording. See ADR 0035 and migrations/postgres/00002_partitions.sql.
+// The shared database is partitioned by periods of recording. See ADR 0035 and
+// migrations/postgres/00002_partitions.sql.
 
 const (
 	// partitionsKept is how many periods retention spans. Each partition adds an index search to every look-up.

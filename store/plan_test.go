@@ -50,8 +50,8 @@ func TestListsWalkAnIndex(t *testing.T) {
 			}
 			query, args := sel.page(&position{Received: 5, N: 7}, ascending, 100)
 			plan := explain(t, s, query, args)
-			// With a cursor the walk begins at its time, not where the time range begins. Rows of that very microsecond are
-			// told apart in the index: SQLite's plan does not seek by a pair that ends in the row's number.
+			// With a cursor the walk begins at its time, not where the time range begins. Rows of that very microsecond
+			// are told apart in the index: SQLite's plan does not seek by a pair that ends in the row's number.
 			begin := map[bool][]string{true: {"received>?", "(received,result)>(?,?)"}, false: {"received<?", "(received,result)<(?,?)"}}[ascending]
 			if !strings.Contains(plan, begin[0]) && !strings.Contains(plan, begin[1]) {
 				t.Errorf("%s, ascending %v: got plan\n%swant it to begin at the cursor", name, ascending, plan)
@@ -219,8 +219,9 @@ func TestDSNReachesEveryConnection(t *testing.T) {
 	}
 }
 
-// TestInsertsAreCheap: the two statements that every frame takes build no table of their own, as a CHECK of a word against
-// a list would make them, and enter a row in no more trees than these. Of the partial indexes a PASS enters only its own.
+// TestInsertsAreCheap: the two statements that every frame takes build no table of their own, as a CHECK of a word
+// against a list would make them, and enter a row in no more trees than these. Of the partial indexes a PASS enters
+// only its own.
 func TestInsertsAreCheap(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {

@@ -111,7 +111,8 @@ func (p *plant) doubts(began inspection.Instant) (doubts []string) {
 			doubts = append(doubts, fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node))
 		}
 	}
-	if p.now < p.server.recalled.Add(DefaultLease) && !omitted("generation") { // it may even have lost that a node exists
+	// it may even have lost that a node exists
+	if p.now < p.server.recalled.Add(DefaultLease) && !omitted("generation") {
 		doubts = append(doubts, "the database lost commits, and the nodes are shipping them again: ask again")
 	}
 	for _, r := range p.registrations {

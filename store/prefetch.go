@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// groupReads are the two reads that every new frame needs, made for a whole group at once: all nodes wait meanwhile, and
-// a statement costs the server more than a search. Each answer is used once. After that the database is asked.
+// groupReads are the two reads that every new frame needs, made for a whole group at once: all nodes wait meanwhile,
+// and a statement costs the server more than a search. Each answer is used once. After that the database is asked.
 type groupReads struct {
 	frames map[inspection.ResultID]*listRead[inspection.ResultID]
 	runs   map[stationSerial]*listRead[*partRow]
@@ -85,7 +85,8 @@ func (t *tx) prefetchRuns(items []item) {
 			if f.RunID != "" {
 				_, _ = readPart(t.ctx, t.prefetcher(partScope(f.RunID)), namedRun, f.RunID, "", k.line, k.station)
 			}
-		case strings.ContainsFunc(f.Serial, func(r rune) bool { return r == 0 || r >= 0xfdd0 }): // may be stored escaped
+		// may be stored escaped
+		case strings.ContainsFunc(f.Serial, func(r rune) bool { return r == 0 || r >= 0xfdd0 }):
 		case t.group.runs[k] == nil:
 			if stations[at] == nil {
 				stations[at] = &listRead[*partRow]{query: runsOfSerials, scan: scanPart, args: []any{k.line, k.station}}
@@ -98,8 +99,9 @@ func (t *tx) prefetchRuns(items []item) {
 	}
 }
 
-// prefetchFollowers prefetches what runOf and saveRun read for serials that have runs: further views, and parts that are
-// measured again. It needs the answers of prefetchFrames. Without it a backlog takes three round trips for each frame.
+// prefetchFollowers prefetches what runOf and saveRun read for serials that have runs: further views, and parts that
+// are measured again. It needs the answers of prefetchFrames. Without it a backlog takes three round trips for each
+// frame.
 func (t *tx) prefetchFollowers(items []item) error {
 	seen := map[string]bool{}
 	for _, it := range items {

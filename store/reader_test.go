@@ -23,8 +23,8 @@ func openReaders(t *testing.T, cfg Config) *Store {
 	return s
 }
 
-// What a frame, retention and the status wait for goes on while slow queries hold every connection that answers them, and
-// those who ask are told why they wait in vain.
+// What a frame, retention and the status wait for goes on while slow queries hold every connection that answers them,
+// and those who ask are told why they wait in vain.
 func TestQueriesHoldUpNoFrame(t *testing.T) {
 	s := openReaders(t, Config{Readers: 2, QueryTime: 50 * time.Millisecond})
 	im, err := NewImages(t.Context(), ImagesConfig{}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -68,7 +68,8 @@ func TestQueriesHoldUpNoFrame(t *testing.T) {
 // A query that goes on after its first row ends with its time, and its connection serves the next one.
 func TestSlowQueryEndsInTime(t *testing.T) {
 	s := openReaders(t, Config{Readers: 1, QueryTime: 50 * time.Millisecond})
-	const slow = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000000) SELECT i FROM n WHERE i = 1 OR i = 1000000000000` // takes days
+	// takes days
+	const slow = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000000) SELECT i FROM n WHERE i = 1 OR i = 1000000000000`
 	err := s.answer(t.Context(), func(ctx context.Context) error {
 		return s.snapshot(ctx, s.asks, func(q querier) error {
 			rows, err := q.QueryContext(ctx, atOnce(slow))

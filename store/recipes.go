@@ -76,7 +76,8 @@ func (t *tx) insertRecipe(r RecipeRevision) error {
 	return nil
 }
 
-// RecipeRevision returns a revision with its YAML and pictures; revision 0 means the latest. ErrNotFound when there is none.
+// RecipeRevision returns a revision with its YAML and pictures; revision 0 means the latest. ErrNotFound when there is
+// none.
 func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (RecipeRevision, error) {
 	r := RecipeRevision{Name: name}
 	err := s.snapshot(ctx, s.own, func(q querier) error {
@@ -132,8 +133,8 @@ func (s *Store) RecipeTemplate(ctx context.Context, name string, revision int, k
 	return p, nil
 }
 
-// RecipeRevisions lists a recipe's revisions, the latest first, without YAML and templates; an empty name lists those of
-// every recipe, by name. There may be none.
+// RecipeRevisions lists a recipe's revisions, the latest first, without YAML and templates; an empty name lists those
+// of every recipe, by name. There may be none.
 func (s *Store) RecipeRevisions(ctx context.Context, name string) ([]RecipeRevision, error) {
 	var out []RecipeRevision
 	err := s.snapshot(ctx, s.own, func(q querier) error {

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	// restoreGap is how many revisions a restore skips. Receivers drop a part's state whose revision is not above the one
-	// they have, and they may have revisions that were lost.
+	// restoreGap is how many revisions a restore skips. Receivers drop a part's state whose revision is not above the
+	// one they have, and they may have revisions that were lost.
 	restoreGap = 1_000_000_000
-	// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to release all parts.
+	// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to release all
+	// parts.
 	restoreWarningFor = 7 * 24 * time.Hour
 )
 
@@ -34,16 +35,17 @@ func (t *tx) recordRestore(evidence string, at time.Time) error {
 const unreleased = `FROM restores r WHERE r.revision = (SELECT max(revision) FROM restores)
 	AND NOT EXISTS (SELECT 1 FROM releases WHERE restore_revision = r.revision AND serial IN ('', ?1))`
 
-// heldAfterRestore reports whether a run was recorded, or may have been taken, before a restore and was not released since.
+// heldAfterRestore reports whether a run was recorded, or may have been taken, before a restore and was not released
+// since.
 func heldAfterRestore(ctx context.Context, q querier, p *inspection.Part) (bool, error) {
 	taken, _ := p.Order.Began()
 	found, err := readAll(ctx, q, scanValue[int], "SELECT 1 "+unreleased+" AND (r.revision >= ?2 OR r.instant > ?3)", p.Serial, p.Number, int64(taken))
 	return len(found) > 0, err
 }
 
-// ReleaseParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated release keeps
-// the first one's author and reason. ErrInvalid without them, ErrRefused where the store was never restored, ErrNotFound
-// for a serial that has no run; nothing is released then.
+// ReleaseParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated release
+// keeps the first one's author and reason. ErrInvalid without them, ErrRefused where the store was never restored,
+// ErrNotFound for a serial that has no run; nothing is released then.
 func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 	if err := r.Validate(); err != nil {
 		return err

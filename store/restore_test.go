@@ -82,7 +82,8 @@ func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 				noError(t, os.RemoveAll(dir))
 			}
 			noError(t, c.restore(t.Context(), backup, dir))
-			if name == "a folder" && store.FileIDForTest(dir) == "" { // this file system cannot tell: the documented step
+			// this file system cannot tell: the documented step
+			if name == "a folder" && store.FileIDForTest(dir) == "" {
 				noError(t, os.WriteFile(filepath.Join(dir, "RESTORED"), nil, 0o600))
 			}
 			noError(t, open(t, dir).Close())

@@ -35,7 +35,8 @@ func column(t *testing.T, q querier, query string) (values []string) {
 }
 
 func TestSchemasMatch(t *testing.T) {
-	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', 'expired_images'" // tables that SQLite does not need
+	// tables that SQLite does not need
+	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', 'expired_images'"
 	// results.changed only carries a CHECK.
 	lite := column(t, openOn(t, postgres.Config{}).asks.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')

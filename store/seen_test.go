@@ -24,8 +24,8 @@ func seenEntry(key inspection.FrameKey) inspection.Entry {
 	}}
 }
 
-// TestSeenAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a look-up says
-// what the database says, and what is remembered never calls a row new.
+// TestSeenAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a look-up
+// says what the database says, and what is remembered never calls a row new.
 func TestSeenAgreesWithTheDatabase(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(rt *rapid.T) {
@@ -146,8 +146,8 @@ func TestSeenWhileRecording(t *testing.T) {
 	all.Wait()
 }
 
-// TestSeenLearnsBetweenTransactions: a session that is being written to cannot be learnt from the database, which does not
-// have yet what is on its way.
+// TestSeenLearnsBetweenTransactions: a session that is being written to cannot be learnt from the database, which does
+// not have yet what is on its way.
 func TestSeenLearnsBetweenTransactions(t *testing.T) {
 	s := newSeen(3)
 	e := seenEntry(seenKey(1, 5))

@@ -17,8 +17,8 @@ type Amount struct {
 	Bytes int64
 }
 
-// Stats are sums over the data directory. Simulated results are in none but Simulated; their images are counted where they
-// take room, or should. With a shared database, results are those of all nodes and images this node's.
+// Stats are sums over the data directory. Simulated results are in none but Simulated; their images are counted where
+// they take room, or should. With a shared database, results are those of all nodes and images this node's.
 type Stats struct {
 	Results   map[inspection.Verdict]int64 // by effective verdict, without simulated ones
 	Simulated int64
@@ -125,8 +125,8 @@ const (
 	growthStep  = time.Minute
 )
 
-// growth estimates how fast a size grows from samples of the last day. Where it shrank (a write-ahead log that was cut),
-// only what came after counts.
+// growth estimates how fast a size grows from samples of the last day. Where it shrank (a write-ahead log that was
+// cut), only what came after counts.
 type growth struct {
 	mu      sync.Mutex
 	samples []growthSample // at most one a growthStep, oldest first

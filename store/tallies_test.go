@@ -11,7 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestTalliesFollowTheRows: whatever happens to results and images, the sums that statistics read are those of the rows.
+// TestTalliesFollowTheRows: whatever happens to results and images, the sums that statistics read are those of the
+// rows.
 func TestTalliesFollowTheRows(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
@@ -41,7 +42,8 @@ func TestTalliesFollowTheRows(t *testing.T) {
 				}})
 				e = inspection.Entry{}
 			case 4:
-				_, _ = s.Dispose(t.Context(), key.ID(), inspection.Disposition{ID: "w", Kind: inspection.JudgedBad, Operator: "op"}) // may be unknown
+				// may be unknown
+				_, _ = s.Dispose(t.Context(), key.ID(), inspection.Disposition{ID: "w", Kind: inspection.JudgedBad, Operator: "op"})
 				e = inspection.Entry{}
 			}
 			if e.Key != (inspection.FrameKey{}) {

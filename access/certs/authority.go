@@ -26,8 +26,8 @@ var since = time.Unix(0, 0).UTC()
 // never is how X.509 writes that a certificate has no end (RFC 5280, 4.1.2.5).
 var never = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 
-// written is when this package was. A clock that is behind has no battery: by it, a certificate of ten years would have ended when the
-// clock is set right.
+// written is when this package was. A clock that is behind has no battery: by it, a certificate of ten years would have
+// ended when the clock is set right.
 var written = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
 
 // now is the time from which lives are counted.
@@ -42,8 +42,9 @@ func now() time.Time {
 type authority struct {
 	key  *ecdsa.PrivateKey
 	cert *x509.Certificate
-	// bridges are for the time after a CA was replaced. Each says of one CA that another one trusts it, and ends when the old CA does:
-	// the old one signed the new one, for callers that know only the old one; the new one signed the old one, whose certificates callers have.
+	// bridges are for the time after a CA was replaced. Each says of one CA that another one trusts it, and ends when
+	// the old CA does: the old one signed the new one, for callers that know only the old one; the new one signed the
+	// old one, whose certificates callers have.
 	bridges []*x509.Certificate
 }
 
@@ -90,7 +91,8 @@ func (a *authority) save(path string) error {
 	return writePair(path, a.key, append([]*x509.Certificate{a.cert}, a.bridges...))
 }
 
-// successor returns a new CA. This one is still trusted for a while, and leads those who know only this one to the new one.
+// successor returns a new CA. This one is still trusted for a while, and leads those who know only this one to the new
+// one.
 func (a *authority) successor(node string, overlap time.Duration) (*authority, error) {
 	next, err := newAuthority(node)
 	if err != nil || overlap <= 0 {
@@ -119,8 +121,8 @@ func (a *authority) current() (bridges []*x509.Certificate) {
 	return bridges
 }
 
-// chain returns what is shown behind a certificate of this CA, so that who knows one of the CAs before it can follow: the CA signed by
-// the one before, that one signed by its own, and so on.
+// chain returns what is shown behind a certificate of this CA, so that who knows one of the CAs before it can follow:
+// the CA signed by the one before, that one signed by its own, and so on.
 func (a *authority) chain() (chain []*x509.Certificate) {
 	bridges, id := a.current(), a.cert.SubjectKeyId
 	seen := map[string]bool{string(id): true}
@@ -194,7 +196,8 @@ func (c Config) caFile() string     { return filepath.Join(c.Dir, "ca.pem") }
 func (c Config) nodeFile() string   { return filepath.Join(c.Dir, "node.pem") }
 func (c Config) issuedFile() string { return filepath.Join(c.Dir, "issued.json") }
 
-// Authority returns the CA with its private key, as PEM: what the other nodes of a cluster put in their Dir as ca.pem, before they start.
+// Authority returns the CA with its private key, as PEM: what the other nodes of a cluster put in their Dir as ca.pem,
+// before they start.
 func (k *Keeper) Authority() ([]byte, error) {
 	k.changing.Lock()
 	defer k.changing.Unlock()

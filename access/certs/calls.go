@@ -35,8 +35,8 @@ type caller struct {
 	end   context.CancelCauseFunc
 }
 
-// Valid returns a context that ends, with the reason as its cause, when the certificate does by which a caller came: when it expires, when it is
-// revoked, or when its CA is trusted no more. Run must be running.
+// Valid returns a context that ends, with the reason as its cause, when the certificate does by which a caller came:
+// when it expires, when it is revoked, or when its CA is trusted no more. Run must be running.
 func (k *Keeper) Valid(state tls.ConnectionState) context.Context {
 	if len(state.PeerCertificates) == 0 {
 		return context.Background()

@@ -85,7 +85,8 @@ func (f *force) show(own texts, cas []*x509.Certificate) error {
 	return nil
 }
 
-// verify returns ErrUnauthenticated where no path leads from what the other side showed to a CA, or only such that are revoked.
+// verify returns ErrUnauthenticated where no path leads from what the other side showed to a CA, or only such that are
+// revoked.
 func (f *force) verify(shown []*x509.Certificate, o x509.VerifyOptions) error {
 	if len(shown) == 0 {
 		return fmt.Errorf("%w: no certificate was shown", inspection.ErrUnauthenticated)

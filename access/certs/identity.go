@@ -11,7 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// scheme begins the names by which a certificate says whose it is: assay://ROLE/NAME?line=LINE&station=STATION&camera=CAMERA.
+// scheme begins the names by which a certificate says whose it is:
+// assay://ROLE/NAME?line=LINE&station=STATION&camera=CAMERA.
 const scheme = "assay"
 
 // uris returns the name of a principal as it stands in a certificate.
@@ -53,8 +54,8 @@ func principal(u *url.URL) (access.Principal, error) {
 	return p, p.Validate()
 }
 
-// Identity returns whose certificate a caller showed and the TLS handshake verified. false: he showed none, or one that has no name
-// assay://ROLE/NAME, such as a person's badge. ErrUnauthenticated where such a name is wrong.
+// Identity returns whose certificate a caller showed and the TLS handshake verified. false: he showed none, or one that
+// has no name assay://ROLE/NAME, such as a person's badge. ErrUnauthenticated where such a name is wrong.
 func Identity(state tls.ConnectionState) (access.Principal, bool, error) {
 	if len(state.VerifiedChains) == 0 || len(state.PeerCertificates) == 0 {
 		return access.Principal{}, false, nil

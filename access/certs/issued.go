@@ -68,9 +68,10 @@ func (k *Keeper) decide(before entry, now Issued) (entry, error) {
 	return entry{now, inspection.Act{Kind: kind, Name: now.Serial, Count: before.act.Count + 1, By: k.cfg.Node, At: time.Now().UTC().Truncate(time.Microsecond), Body: body}}, nil
 }
 
-// Issue makes a certificate that says who its holder is, and its private key, both as PEM. Nobody can ask for the key again. It ends after life;
-// where that is 0, after 50 years. hosts are names and addresses by which its holder is called: another node, which is a server too.
-// Who has a certificate may have another one, so that the first is used until the second is in place.
+// Issue makes a certificate that says who its holder is, and its private key, both as PEM. Nobody can ask for the key
+// again. It ends after life; where that is 0, after 50 years. hosts are names and addresses by which its holder is
+// called: another node, which is a server too. Who has a certificate may have another one, so that the first is used
+// until the second is in place.
 func (k *Keeper) Issue(name access.Principal, life time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error) {
 	if err := name.Validate(); err != nil {
 		return nil, nil, err
@@ -123,8 +124,8 @@ func (k *Keeper) entries() []entry {
 	return slices.Clone(k.issued)
 }
 
-// Revoke ends certificates, and the calls that go by them: the one with that serial number, or all of the principal with that name. ErrNotFound
-// where this node's CA made none such.
+// Revoke ends certificates, and the calls that go by them: the one with that serial number, or all of the principal
+// with that name. ErrNotFound where this node's CA made none such.
 func (k *Keeper) Revoke(which string) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
@@ -183,7 +184,8 @@ func (k *Keeper) Acts() []inspection.Act {
 	return acts
 }
 
-// Learn puts in force what other nodes decided about certificates, where it supersedes what is known here. Acts on other things are passed over.
+// Learn puts in force what other nodes decided about certificates, where it supersedes what is known here. Acts on
+// other things are passed over.
 func (k *Keeper) Learn(_ context.Context, acts []inspection.Act) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()

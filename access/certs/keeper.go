@@ -24,9 +24,10 @@ type Config struct {
 	Node  string   // the node's name
 	Hosts []string // names and addresses beside localhost, the machine's name and its addresses
 
-	// Cert, Key and ClientCA are the plant's own PEM files; they are read again when they change. Cert has the node's certificate first,
-	// then those that lead to its root. Without Cert and Key the node shows a certificate that is made here. ClientCA names CAs whose
-	// certificates callers may show, beside the CA that is made here; it may hold their revocation lists too.
+	// Cert, Key and ClientCA are the plant's own PEM files; they are read again when they change. Cert has the node's
+	// certificate first, then those that lead to its root. Without Cert and Key the node shows a certificate that is
+	// made here. ClientCA names CAs whose certificates callers may show, beside the CA that is made here; it may hold
+	// their revocation lists too.
 	Cert, Key, ClientCA string
 
 	// SharedCA is a CA file that the nodes of one user on one machine use together. The first of them creates it.
@@ -95,8 +96,8 @@ func Open(cfg Config, log *slog.Logger) (*Keeper, error) {
 	return k, k.enforce(k.seen)
 }
 
-// Run keeps the certificates as they must be until ctx ends: it takes the plant's files when they changed, renews what was made here, and ends
-// calls whose certificate ended.
+// Run keeps the certificates as they must be until ctx ends: it takes the plant's files when they changed, renews what
+// was made here, and ends calls whose certificate ended.
 func (k *Keeper) Run(ctx context.Context) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -207,8 +208,9 @@ func names(cert *x509.Certificate) []string {
 	return all
 }
 
-// ReplaceCA makes a new CA, and a certificate of the node by it. For the time of overlap, certificates of the old CA are taken, and callers who
-// know only the old one still trust the node: until then, each needs a new credential. After that, and at once where overlap is 0, they are refused.
+// ReplaceCA makes a new CA, and a certificate of the node by it. For the time of overlap, certificates of the old CA
+// are taken, and callers who know only the old one still trust the node: until then, each needs a new credential. After
+// that, and at once where overlap is 0, they are refused.
 func (k *Keeper) ReplaceCA(overlap time.Duration) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
@@ -232,8 +234,8 @@ func (k *Keeper) ReplaceCA(overlap time.Duration) error {
 	return k.enforce(k.taken)
 }
 
-// Server returns how to take calls: always by the certificates that are in force. A caller may show a certificate and need
-// not; one that does not hold, or was revoked, ends the handshake.
+// Server returns how to take calls: always by the certificates that are in force. A caller may show a certificate and
+// need not; one that does not hold, or was revoked, ends the handshake.
 func (k *Keeper) Server() *tls.Config {
 	return &tls.Config{
 		MinVersion:     k.cfg.minVersion(),

@@ -42,7 +42,8 @@ func issue(t *testing.T, k *certs.Keeper, p access.Principal, hosts ...string) *
 	return &pair
 }
 
-// knowing returns a client that trusts the certificates in a PEM text, calls for 127.0.0.1, and shows own, which may be nil.
+// knowing returns a client that trusts the certificates in a PEM text, calls for 127.0.0.1, and shows own, which may be
+// nil.
 func knowing(t *testing.T, trust []byte, own *tls.Certificate) *tls.Config {
 	t.Helper()
 	roots := x509.NewCertPool()
@@ -56,8 +57,8 @@ func knowing(t *testing.T, trust []byte, own *tls.Certificate) *tls.Config {
 	return c
 }
 
-// shake lets a client call a server over loopback. Each side returns what its handshake said; the client's is only known when it has read
-// something, because TLS 1.3 lets the server refuse a certificate after the client is done.
+// shake lets a client call a server over loopback. Each side returns what its handshake said; the client's is only
+// known when it has read something, because TLS 1.3 lets the server refuse a certificate after the client is done.
 func shake(t *testing.T, server, client *tls.Config) (state tls.ConnectionState, serverErr, clientErr error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

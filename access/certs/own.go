@@ -88,8 +88,8 @@ func (t texts) callers() (cas []*x509.Certificate, revoked map[string]bool, err 
 	}
 }
 
-// roots returns what a caller must trust to know a chain: its roots among more and what this machine trusts. false where there are none: then
-// it is the last certificate that is there.
+// roots returns what a caller must trust to know a chain: its roots among more and what this machine trusts. false
+// where there are none: then it is the last certificate that is there.
 func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete bool) {
 	anchors, between := x509.NewCertPool(), x509.NewCertPool()
 	for _, c := range slices.Concat(chain, more) {

@@ -159,7 +159,8 @@ func TestOwnFilesThatCannotBeTaken(t *testing.T) {
 	}
 }
 
-// A plant's CA seldom signs by its root: what a caller must trust is the root, and tls.crt has what lies between. Its revocation lists count.
+// A plant's CA seldom signs by its root: what a caller must trust is the root, and tls.crt has what lies between. Its
+// revocation lists count.
 func TestChainAndRevocationListOfThePlant(t *testing.T) {
 	f, root := ownFiles(t), newCA(t, "root", nil)
 	between := newCA(t, "between", root)

@@ -87,7 +87,8 @@ func decode(text []byte) (certs []*x509.Certificate, err error) {
 		}
 		certs = append(certs, c)
 	}
-	// Vault prints certificates without a line's end. Of such that were put together, some would be left out in silence.
+	// Vault prints certificates without a line's end. Of such that were put together, some would be left out in
+	// silence.
 	if n := bytes.Count(text, []byte("-----BEGIN CERTIFICATE-----")); n > len(certs) {
 		return nil, fmt.Errorf("only %d of %d certificates can be read: let each -----BEGIN and -----END stand on a line of its own", len(certs), n)
 	}

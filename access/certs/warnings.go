@@ -9,11 +9,13 @@ import (
 	"time"
 )
 
-// warnBefore is how long before its end a certificate is warned of: time enough for a plant that stands still only on holidays.
+// warnBefore is how long before its end a certificate is warned of: time enough for a plant that stands still only on
+// holidays.
 const warnBefore = 60 * 24 * time.Hour
 
-// endsSoon reports whether to warn of the end of a file. One that lives for less than half a year is renewed by a program: step-ca and
-// cert-manager do it at two thirds of its life, Vault at nine tenths. That the program does not run is seen after that.
+// endsSoon reports whether to warn of the end of a file. One that lives for less than half a year is renewed by a
+// program: step-ca and cert-manager do it at two thirds of its life, Vault at nine tenths. That the program does not
+// run is seen after that.
 func endsSoon(c *x509.Certificate) bool {
 	before, life := warnBefore, c.NotAfter.Sub(c.NotBefore)
 	if life < 3*warnBefore {
@@ -67,7 +69,8 @@ func lasting(issued []Issued) (last []Issued) {
 	return last
 }
 
-// openKeys warns of private keys that every user of the machine may read. They are used nevertheless: Kubernetes mounts them so.
+// openKeys warns of private keys that every user of the machine may read. They are used nevertheless: Kubernetes mounts
+// them so.
 func (k *Keeper) openKeys() (warnings []string) {
 	for _, path := range []string{k.cfg.Key, k.cfg.nodeFile(), k.cfg.caFile()} {
 		if at, err := os.Stat(path); err == nil && at.Mode().Perm()&0o007 != 0 {

@@ -187,7 +187,8 @@ func (l *ledger) due() *question {
 	return p.question()
 }
 
-// answered checks an answer. A yes must rest on a good run that is newer than each defect confirmed before the question.
+// answered checks an answer. A yes must rest on a good run that is newer than each defect confirmed before the
+// question.
 func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

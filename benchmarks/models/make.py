@@ -23,8 +23,8 @@ CELL = 32
 
 # name: input size, colour components, layers as (channels, stride).
 NETS = {
-    # 0.47 and 0.70 GMAC, and for faster cores about 1.27 and 1.6 times the time of conv9-large with a tenth of its weights:
-    # one of them takes 8 to 11 ms on one core with AVX-512.
+    # 0.47 and 0.70 GMAC, and for faster cores about 1.27 and 1.6 times the time of conv9-large with a tenth of its
+    # weights: one of them takes 8 to 11 ms on one core with AVX-512.
     "conv9": (224, 3, [(32, 2), (64, 2), (64, 1), (128, 2), (128, 1), (128, 1)]),
     "conv9-large": (224, 3, [(32, 2), (64, 2), (64, 1), (128, 2), (128, 1), (128, 1), (128, 1), (128, 1)]),
     "conv9-xlarge": (224, 3, [(32, 2)] + [(32, 1)] * 7 + [(32, 2)]),

@@ -135,8 +135,8 @@ func (l *Loop) Paced(ctx context.Context, at []time.Duration) (Figures, error) {
 	}, nil
 }
 
-// Drive calls the runtime from all callers, each with whatever next gives it, and tells done when that call has ended. next
-// waits until there is a frame, and says that there will be none any more. Both are called by all callers at once.
+// Drive calls the runtime from all callers, each with whatever next gives it, and tells done when that call has ended.
+// next waits until there is a frame, and says that there will be none any more. Both are called by all callers at once.
 func (l *Loop) Drive(ctx context.Context, next func() (frame int, ok bool), done func(frame int)) error {
 	errs := make([]error, len(l.lanes))
 	var work sync.WaitGroup
@@ -197,8 +197,8 @@ func Settings() []Setting {
 	)
 }
 
-// Sweep measures every setting for each, twice in turn, and keeps the better one: what disturbs the machine for a moment
-// must not choose the setting.
+// Sweep measures every setting for each, twice in turn, and keeps the better one: what disturbs the machine for a
+// moment must not choose the setting.
 func (m *Model) Sweep(ctx context.Context, samples [][]byte, each time.Duration) ([]Figures, error) {
 	var best []Figures
 	for round := range 2 {

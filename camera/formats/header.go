@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// checkJPEG refuses by the frame header what every node refuses, before it is sent. What it cannot follow is the node's to
-// judge.
+// checkJPEG refuses by the frame header what every node refuses, before it is sent. What it cannot follow is the node's
+// to judge.
 func checkJPEG(data []byte) error {
 	for at := 2; at+4 <= len(data) && data[at] == 0xFF; {
 		marker := data[at+1]

@@ -28,7 +28,8 @@ type Options struct {
 }
 
 // Read makes an image of a whole file's bytes, which it keeps where they are sent as they are. Errors wrap
-// inspection.ErrImage: an ErrDamaged may go away when a writer is done, all others say what the file holds and what to do.
+// inspection.ErrImage: an ErrDamaged may go away when a writer is done, all others say what the file holds and what to
+// do.
 func Read(data []byte, o Options) (inspection.Image, error) {
 	switch kind := KindOf(data); kind {
 	case JPEG:
@@ -112,8 +113,8 @@ func (o Options) check(width, height int) error {
 	return nil
 }
 
-// Incomplete says what a JPEG or PNG lacks at its end, and "" where it is whole or of another format. It does not decode:
-// a writer that is not done leaves the end away, and a damaged middle is for the node to find.
+// Incomplete says what a JPEG or PNG lacks at its end, and "" where it is whole or of another format. It does not
+// decode: a writer that is not done leaves the end away, and a damaged middle is for the node to find.
 func Incomplete(data []byte) string {
 	switch KindOf(data) {
 	case JPEG:

@@ -96,7 +96,8 @@ func (c *Client) open(ctx context.Context, i int) error {
 		Line: c.cfg.Line, Station: c.cfg.Station, Camera: fmt.Sprintf("%s-%d", c.cfg.Camera, i+1), Session: session,
 		Recipe: c.cfg.Recipe, Client: "assay-load",
 	}
-	_ = rpc.SendMsg(&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}}) // Recv has the status
+	// Recv has the status
+	_ = rpc.SendMsg(&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}})
 	resp, err := rpc.Recv()
 	switch {
 	case err != nil:

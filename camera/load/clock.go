@@ -15,8 +15,8 @@ type sleeper interface {
 // tick bounds one sleep of a thread that cannot be woken.
 const tick = 20 * time.Millisecond
 
-// precise sleeps on an operating system's thread of its own: Go's timers are as coarse as a millisecond where all else in
-// the process is idle. The thread ends with its goroutine, because nobody else should have its priority.
+// precise sleeps on an operating system's thread of its own: Go's timers are as coarse as a millisecond where all else
+// in the process is idle. The thread ends with its goroutine, because nobody else should have its priority.
 type precise struct{}
 
 func newPrecise() precise {

@@ -12,8 +12,9 @@ import (
 
 // Options say what is sent.
 type Options struct {
-	// Pictures are sent round and round, none by one camera twice in a row unless there is no other. Key, attempt, budget
-	// and Simulated of each are set by the run; their images are the caller's and must stay for as long as the client is open.
+	// Pictures are sent round and round, none by one camera twice in a row unless there is no other. Key, attempt,
+	// budget and Simulated of each are set by the run; their images are the caller's and must stay for as long as the
+	// client is open.
 	Pictures []inspection.Frame
 	// Simulated marks the frames: recorded apart from the line's.
 	Simulated bool
@@ -22,7 +23,8 @@ type Options struct {
 	Budget time.Duration
 	// Margin is taken off the budget that a frame carries, for the way back.
 	Margin time.Duration
-	// Check reports whether the answer of a model is the right one for a picture. Several goroutines call it. Nil: any is.
+	// Check reports whether the answer of a model is the right one for a picture. Several goroutines call it. Nil: any
+	// is.
 	Check func(picture int, a *assayv1.Answer) bool
 	// Patience is how long to wait for answers after the last frame was due. 0: ten seconds.
 	Patience time.Duration

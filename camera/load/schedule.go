@@ -30,8 +30,9 @@ func (s Schedule) Length() time.Duration {
 	return s[len(s)-1].At
 }
 
-// Follow calls send for each arrival when it is due, counted from start, and returns when all were sent or ctx has ended. lag is how late
-// the call is. send must not wait. It is for whoever loads something else than a node by the same timetable, see Client.Open.
+// Follow calls send for each arrival when it is due, counted from start, and returns when all were sent or ctx has
+// ended. lag is how late the call is. send must not wait. It is for whoever loads something else than a node by the
+// same timetable, see Client.Open.
 func (s Schedule) Follow(ctx context.Context, start time.Time, send func(a Arrival, lag time.Duration)) {
 	sent := make(chan struct{})
 	go func() { // the thread's priority ends with it

@@ -30,8 +30,8 @@ func root() string {
 	return filepath.Join(filepath.Dir(here), "..", "..")
 }
 
-// python returns the Python of a virtual environment into which the client was installed, made once and kept in .tools. The
-// test is skipped where there is no Python, or where none can be had because this machine is offline; not so in CI.
+// python returns the Python of a virtual environment into which the client was installed, made once and kept in .tools.
+// The test is skipped where there is no Python, or where none can be had because this machine is offline; not so in CI.
 func python(ctx context.Context, t testing.TB) string {
 	t.Helper()
 	system, err := exec.LookPath("python3")
@@ -95,7 +95,8 @@ func skip(t testing.TB, why string) {
 // run runs a program to its end and returns what it printed.
 func run(ctx context.Context, t testing.TB, name string, args ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 8*time.Minute) // the installation serves later tests too
+	// the installation serves later tests too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 8*time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
 	if err != nil {

@@ -1,6 +1,7 @@
 package synthetic
 
-// canvas is the master: one byte a pixel, 1 for copper, with a border on every side so that a shifted scan still finds copper.
+// canvas is the master: one byte a pixel, 1 for copper, with a border on every side so that a shifted scan still finds
+// copper.
 type canvas struct {
 	width, height int // with the border
 	border        int
@@ -32,8 +33,9 @@ func (c *canvas) at(x, y int) byte {
 	return c.pix[y*c.width+x]
 }
 
-// tidy clears copper that is narrower than copper pixels along a row or column, then fills ground that is narrower than ground: an
-// etcher would leave neither, and at the width of the scan's box they would flicker between one picture and the next.
+// tidy clears copper that is narrower than copper pixels along a row or column, then fills ground that is narrower than
+// ground: an etcher would leave neither, and at the width of the scan's box they would flicker between one picture and
+// the next.
 func (c *canvas) tidy(copper, ground int) {
 	for range 2 {
 		c.replaceShortRuns(1, copper)

@@ -18,8 +18,8 @@ func Classes() []string { return []string{Open, Short, Mousebite, Spur, Copper, 
 // Defect is one planted defect.
 type Defect struct {
 	Class string
-	// Box holds every changed pixel with about boxMargin pixels around them, in pixels of the tested picture, cut at its edges.
-	// Boxes of one picture do not overlap.
+	// Box holds every changed pixel with about boxMargin pixels around them, in pixels of the tested picture, cut at
+	// its edges. Boxes of one picture do not overlap.
 	Box image.Rectangle
 }
 

@@ -3,8 +3,8 @@ package synthetic
 // one is 1.0 in the fixed-point unit vectors.
 const one = 1 << 16
 
-// compass holds the cosines of a quarter turn in steps of 22.5 degrees; direction k of 16 points k*22.5 degrees clockwise from east
-// (y grows downwards). Traces use the even ones (multiples of 45 degrees), defects all.
+// compass holds the cosines of a quarter turn in steps of 22.5 degrees; direction k of 16 points k*22.5 degrees
+// clockwise from east (y grows downwards). Traces use the even ones (multiples of 45 degrees), defects all.
 var compass = [5]int{65536, 60547, 46341, 25080, 0}
 
 func cosine(k int) int {
@@ -32,8 +32,8 @@ type path struct {
 	dirs []int
 }
 
-// route draws legs legs of the given lengths from start; each turn is 45 degrees and the path never turns more than 90 degrees
-// away from its first direction, so that it cannot run into itself.
+// route draws legs legs of the given lengths from start; each turn is 45 degrees and the path never turns more than 90
+// degrees away from its first direction, so that it cannot run into itself.
 func route(r random, start point, dir, legs, shortest, longest int) path {
 	p := path{pts: []point{start}}
 	turn := 0

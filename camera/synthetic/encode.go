@@ -10,7 +10,8 @@ import (
 	"slices"
 )
 
-// JPEG encodes the tested picture as a grey JPEG; quality is 1 to 100, and 95 keeps edges as clean as those of real line-scan data.
+// JPEG encodes the tested picture as a grey JPEG; quality is 1 to 100, and 95 keeps edges as clean as those of real
+// line-scan data.
 func (p Pair) JPEG(quality int) ([]byte, error) {
 	if quality < 1 || quality > 100 {
 		return nil, fmt.Errorf("synthetic: quality is %d; use 1 to 100", quality)

@@ -55,7 +55,8 @@ func chamfered(c point, w, h, cut int) shape {
 	}}
 }
 
-// tilted turns a shape around c by an angle with rational sine and cosine (a Pythagorean triple), exactly the same everywhere.
+// tilted turns a shape around c by an angle with rational sine and cosine (a Pythagorean triple), exactly the same
+// everywhere.
 func tilted(s shape, c point, sin, cos, hyp int) shape {
 	out := s
 	out.pts = make([]point, len(s.pts))

@@ -1,8 +1,8 @@
 package synthetic
 
-// effect says whether a stroke does to the copper what its class means, judged by the connected areas in the window around it.
-// Each class is also judged with the stroke a little thinner or thicker, so that the rounding and fraying of the scan cannot turn
-// it into another class.
+// effect says whether a stroke does to the copper what its class means, judged by the connected areas in the window
+// around it. Each class is also judged with the stroke a little thinner or thicker, so that the rounding and fraying of
+// the scan cannot turn it into another class.
 func (b *board) effect(class string, before, after window, stroke []shape) bool {
 	copper, ground := before.count()
 	same := func(w window) bool {
@@ -28,7 +28,8 @@ func (b *board) effect(class string, before, after window, stroke []shape) bool 
 	return false
 }
 
-// splits: the stroke cuts one piece of copper into two, both of them large enough to be seen, and leaves all others alone.
+// splits: the stroke cuts one piece of copper into two, both of them large enough to be seen, and leaves all others
+// alone.
 func (b *board) splits(before, after window, copper int, stroke []shape) bool {
 	if c, _ := before.draw(0, -unit*3/2, stroke).count(); c != copper+1 {
 		return false
@@ -56,7 +57,8 @@ func (b *board) splits(before, after window, copper int, stroke []shape) bool {
 	return true
 }
 
-// joins: the stroke makes one piece of copper out of two that belong to different conductors, and would with a thinner stroke.
+// joins: the stroke makes one piece of copper out of two that belong to different conductors, and would with a thinner
+// stroke.
 func (b *board) joins(before, after window, copper int, stroke []shape) bool {
 	if c, _ := after.count(); c != copper-1 {
 		return false
@@ -79,9 +81,9 @@ func untouched(before window, value byte, grow int, stroke []shape) bool {
 	return count == 0
 }
 
-// relief: the change stands out from the edge it sits on. Its sides that face what stayed must be clearly longer than its
-// opening to where the edge was: a notch or a bump, and not a rounded corner, a shorter end or a slightly wider trace, which people
-// would not mark either.
+// relief: the change stands out from the edge it sits on. Its sides that face what stayed must be clearly longer than
+// its opening to where the edge was: a notch or a bump, and not a rounded corner, a shorter end or a slightly wider
+// trace, which people would not mark either.
 func relief(before, after window) bool {
 	width := before.area.Dx()
 	walls, opening := 0, 0

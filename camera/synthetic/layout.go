@@ -40,7 +40,8 @@ func newLayout(seed uint64, width, height int) *layout {
 	return l
 }
 
-// margin is how many cells of keep-out there are around the picture, so that what leaves it is still kept apart near the edge.
+// margin is how many cells of keep-out there are around the picture, so that what leaves it is still kept apart near
+// the edge.
 const margin = 20
 
 func (l *layout) cellOrigin() point { return point{-margin * cell, -margin * cell} }
@@ -96,8 +97,8 @@ func (l *layout) inside(p point, room int) bool {
 	return p.x >= room && p.y >= room && p.x < l.width*unit-room && p.y < l.height*unit-room
 }
 
-// claim adds the shapes if all of them keep the gap from every net but the one they start from (0: none); the parts of one feature
-// keep apart by themselves. The copper stays free of loops: an open always splits a conductor in two.
+// claim adds the shapes if all of them keep the gap from every net but the one they start from (0: none); the parts of
+// one feature keep apart by themselves. The copper stays free of loops: an open always splits a conductor in two.
 func (l *layout) claim(from int32, shapes ...shape) bool {
 	for _, s := range shapes {
 		free := true

@@ -14,7 +14,8 @@ type Mark struct {
 	Box  image.Rectangle // as that of a Defect; it overlaps none
 }
 
-// The greys that marks have on average. Both are far enough from what lies under them that the model that ships calls them.
+// The greys that marks have on average. Both are far enough from what lies under them that the model that ships calls
+// them.
 const (
 	dustGrey    = 105
 	scratchGrey = 165

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestMarksAreHarmless: with marks a board has the same defects and, but for grey in the boxes of the marks, the same pixels.
+// TestMarksAreHarmless: with marks a board has the same defects and, but for grey in the boxes of the marks, the same
+// pixels.
 func TestMarksAreHarmless(t *testing.T) {
 	kinds, clean := map[string]int{}, 0
 	for seed := range uint64(60) {

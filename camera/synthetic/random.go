@@ -15,8 +15,8 @@ const (
 	streamMarks
 )
 
-// random draws integers from PCG. It maps them itself because only the generator's sequence, and not how rand.Rand maps it to a
-// range, is fixed for all Go versions.
+// random draws integers from PCG. It maps them itself because only the generator's sequence, and not how rand.Rand maps
+// it to a range, is fixed for all Go versions.
 type random struct{ pcg *rand.PCG }
 
 func newRandom(seed, stream uint64) random { return random{rand.NewPCG(seed, stream)} }
@@ -40,7 +40,8 @@ func (r random) px(lo, hi int) int { return r.between(lo*unit, hi*unit) }
 
 func (r random) chance(percent int) bool { return r.below(100) < percent }
 
-// mix hashes a cell's place to 64 even bits: the noise of a pixel must not depend on the order in which pixels are visited.
+// mix hashes a cell's place to 64 even bits: the noise of a pixel must not depend on the order in which pixels are
+// visited.
 func mix(seed uint64, x, y int) uint64 {
 	z := seed ^ uint64(uint32(x))<<32 ^ uint64(uint32(y))
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

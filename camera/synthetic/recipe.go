@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// recipeText judges drawn boards with the model that ships. Every image is kept, so that a person can look at each verdict.
+// recipeText judges drawn boards with the model that ships. Every image is kept, so that a person can look at each
+// verdict.
 const recipeText = `# Judges drawn boards, each compared with its product's template.
 name: %[1]s
 model: pcb-pair
@@ -28,8 +29,8 @@ views: [top]
 keep: {pass: all}
 `
 
-// WriteRecipe writes the recipe name.yaml, which judges the series' boards within the budget, and its templates in the folder name beside
-// it. dir is a node's recipes.dir, made when missing; name is a word that is fit for a file.
+// WriteRecipe writes the recipe name.yaml, which judges the series' boards within the budget, and its templates in the
+// folder name beside it. dir is a node's recipes.dir, made when missing; name is a word that is fit for a file.
 func (s *Series) WriteRecipe(dir, name string, budget time.Duration) error {
 	if err := s.WriteTemplates(filepath.Join(dir, name)); err != nil {
 		return err
@@ -41,7 +42,8 @@ func (s *Series) WriteRecipe(dir, name string, budget time.Duration) error {
 	return nil
 }
 
-// WriteTemplates writes the template of every product as <key>.png into dir, made when missing: a recipe's reference folder.
+// WriteTemplates writes the template of every product as <key>.png into dir, made when missing: a recipe's reference
+// folder.
 func (s *Series) WriteTemplates(dir string) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("write templates: %w", err)

@@ -16,14 +16,14 @@ type Spec struct {
 	Width, Height int
 	// Defects is how many defects the board has, at most 1000: 0 draws a good board, -1 lets the seed choose 3 to 12.
 	Defects int
-	// AlignPx is the largest shift, in pixels to either side and in either direction, of the tested picture against the template;
-	// 0 to 16. Fractions of a pixel count. 0 means perfectly aligned.
+	// AlignPx is the largest shift, in pixels to either side and in either direction, of the tested picture against the
+	// template; 0 to 16. Fractions of a pixel count. 0 means perfectly aligned.
 	AlignPx float64
-	// EdgeNoise is how far edges wander at most, in pixels, 0 to 1; they also fray, from pixel to pixel, by a quarter of that.
-	// 0 draws clean edges.
+	// EdgeNoise is how far edges wander at most, in pixels, 0 to 1; they also fray, from pixel to pixel, by a quarter
+	// of that. 0 draws clean edges.
 	EdgeNoise float64
-	// Marks is how many harmless marks, dust and scratches, a board has at most, 0 to 100. The seed chooses how many, and leaves half
-	// of the boards without.
+	// Marks is how many harmless marks, dust and scratches, a board has at most, 0 to 100. The seed chooses how many,
+	// and leaves half of the boards without.
 	Marks int
 
 	exactMarks bool // the seed does not choose how many
@@ -72,8 +72,8 @@ type Pair struct {
 	ShiftX, ShiftY float64
 }
 
-// Render draws one board. The same Spec gives the same Pair on every machine. It fails on a bad Spec, and where the layout has no
-// room for as many defects as were asked for.
+// Render draws one board. The same Spec gives the same Pair on every machine. It fails on a bad Spec, and where the
+// layout has no room for as many defects as were asked for.
 func Render(s Spec) (Pair, error) {
 	if err := s.Validate(); err != nil {
 		return Pair{}, err
@@ -114,8 +114,8 @@ func Template(s Spec) (*image.Gray, error) {
 	return scan.scan(newLayout(s.Product, s.Width, s.Height).draw(boxSide)), nil
 }
 
-// populate plants the defects. Every class is as likely as the others; where a layout has no place for a class (no two conductors
-// near enough for a short), the next class takes its turn.
+// populate plants the defects. Every class is as likely as the others; where a layout has no place for a class (no two
+// conductors near enough for a short), the next class takes its turn.
 func (b *board) populate(want int) ([]string, error) {
 	chosen := want == anyDefects
 	if chosen {

@@ -30,7 +30,8 @@ func digest(p Pair) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// The digests hold on every machine; if one changes on purpose, golden answers elsewhere that were computed from these pictures change too.
+// The digests hold on every machine; if one changes on purpose, golden answers elsewhere that were computed from these
+// pictures change too.
 func TestSameSpecGivesSameBytes(t *testing.T) {
 	wide := Default()
 	wide.Width, wide.Height, wide.Product, wide.Seed, wide.Defects = 1001, 333, 9, 9, 7

@@ -2,7 +2,8 @@ package synthetic
 
 import "image"
 
-// The scan's box: five pixels, so that corners round off as in an etched and scanned board and an edge can fray by up to two pixels.
+// The scan's box: five pixels, so that corners round off as in an etched and scanned board and an edge can fray by up
+// to two pixels.
 const (
 	boxSide = 5
 	boxFull = boxSide * unit * boxSide * unit // the weight of a box full of copper
@@ -22,7 +23,8 @@ func (s scanner) scan(c *canvas) *image.Gray {
 	out := image.NewGray(image.Rect(0, 0, s.width, s.height))
 	ix, fx := floorDiv(s.shiftX, unit), s.shiftX-floorDiv(s.shiftX, unit)*unit
 	iy, fy := floorDiv(s.shiftY, unit), s.shiftY-floorDiv(s.shiftY, unit)*unit
-	// One column of sums per master column that the box reaches: the box and, for the fraction, one more at the low end.
+	// One column of sums per master column that the box reaches: the box and, for the fraction, one more at the low
+	// end.
 	left := c.border - ix - boxSide/2 - 1
 	sums := make([]int32, s.width+boxSide+1)
 	for y := range s.height {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Set keeps the boards of demo, tests and training apart. A set's seeds carry its number in their highest byte, so those of two sets
-// cannot meet; seeds below 1<<56 belong to no set and are free for trials.
+// Set keeps the boards of demo, tests and training apart. A set's seeds carry its number in their highest byte, so
+// those of two sets cannot meet; seeds below 1<<56 belong to no set and are free for trials.
 type Set uint8
 
 // The sets.
@@ -53,7 +53,8 @@ type SeriesConfig struct {
 	GoodPercent int
 	// Spec is how each board is drawn. Its seeds are set by the series and must be zero.
 	Spec Spec
-	// Schedule, if not empty, replaces GoodPercent and the Spec's Defects and Marks: board i has entry i modulo its length.
+	// Schedule, if not empty, replaces GoodPercent and the Spec's Defects and Marks: board i has entry i modulo its
+	// length.
 	Schedule []Flaws
 }
 
@@ -127,7 +128,8 @@ func (s *Series) Board(i int) (Board, error) {
 // Products is the number of templates.
 func (s *Series) Products() int { return s.config.Products }
 
-// Template draws the template of the p-th product, counted from 0, and gives its key: what a recipe's reference set holds.
+// Template draws the template of the p-th product, counted from 0, and gives its key: what a recipe's reference set
+// holds.
 func (s *Series) Template(p int) (key string, picture *image.Gray, err error) {
 	if p < 0 || p >= s.config.Products {
 		return "", nil, fmt.Errorf("synthetic: product index is %d; this series has 0 to %d", p, s.config.Products-1)

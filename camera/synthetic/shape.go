@@ -10,7 +10,8 @@ type point struct{ x, y int }
 
 func (p point) add(q point) point { return point{p.x + q.x, p.y + q.y} }
 
-// shape is everything within r of the convex polygon pts: one point makes a disc, two a rounded trace, four a rounded pad.
+// shape is everything within r of the convex polygon pts: one point makes a disc, two a rounded trace, four a rounded
+// pad.
 type shape struct {
 	pts []point
 	r   int
@@ -49,8 +50,8 @@ func (s *span) edge(a, b point, y int) {
 	s.cover(x, x)
 }
 
-// at is the shape's span at height y with its radius widened by grow. The figure is convex, so the outermost of its parts
-// (discs at the corners, a band along each side) are its ends.
+// at is the shape's span at height y with its radius widened by grow. The figure is convex, so the outermost of its
+// parts (discs at the corners, a band along each side) are its ends.
 func (s shape) at(y, grow int) span {
 	r := s.r + grow
 	out := span{math.MaxInt, math.MinInt}
@@ -80,8 +81,8 @@ func (s shape) at(y, grow int) span {
 	return out
 }
 
-// rows calls f with the stretch [x0, x1) of cells of the given size (in sixteenths) whose centres the grown shape covers, for each
-// row in [0, height); origin is the upper left corner of cell (0,0).
+// rows calls f with the stretch [x0, x1) of cells of the given size (in sixteenths) whose centres the grown shape
+// covers, for each row in [0, height); origin is the upper left corner of cell (0,0).
 func (s shape) rows(grow, cell int, origin point, width, height int, f func(y, x0, x1 int)) {
 	lo, hi := s.bounds()
 	first := max(0, floorDiv(lo.y-grow-origin.y, cell)-1)

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A pixel is inside a shape if its centre is within r of the polygon: compared with distances computed in floating point.
+// A pixel is inside a shape if its centre is within r of the polygon: compared with distances computed in floating
+// point.
 func TestShapeRows(t *testing.T) {
 	r := newRandom(1, 1)
 	for n := range 300 {

@@ -45,8 +45,8 @@ func (c SourceConfig) Validate() error {
 	return c.Series.Validate()
 }
 
-// Source is a camera.Source of drawn boards, with serial, view and reference, that keeps the truth about each board that it has
-// yielded.
+// Source is a camera.Source of drawn boards, with serial, view and reference, that keeps the truth about each board
+// that it has yielded.
 type Source struct {
 	config SourceConfig
 	series *Series
@@ -115,8 +115,8 @@ func (s *Source) encode(board Board) ([]byte, error) {
 	return board.JPEG(s.config.Quality)
 }
 
-// Truth gives the planted defects of a board that was yielded, none for a good board; known is false for any other serial. It may be
-// called from any goroutine, also after Close; the caller owns the slice.
+// Truth gives the planted defects of a board that was yielded, none for a good board; known is false for any other
+// serial. It may be called from any goroutine, also after Close; the caller owns the slice.
 func (s *Source) Truth(serial string) (defects []Defect, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,8 +27,8 @@ func (r random) line(a, b point, radius int) []shape {
 	return []shape{capsule(a, mid, radius), capsule(mid, b, max(2*unit, radius+r.px(-1, 1)))}
 }
 
-// edge walks from a random place in a random direction to where copper ends (or, with inward, begins) and gives the place and
-// the direction (of 16) in which the walk crosses the edge.
+// edge walks from a random place in a random direction to where copper ends (or, with inward, begins) and gives the
+// place and the direction (of 16) in which the walk crosses the edge.
 func (b *board) edge(inward bool) (at point, dir int, ok bool) {
 	at, dir = b.layout.placeBy(b.random), b.below(16)
 	want := byte(1)

@@ -82,8 +82,8 @@ func (m areaMap) islands(value byte, box image.Rectangle) int {
 	return len(seen)
 }
 
-// Each class does to the conductors what its name says: counted over the whole board where edges are clean, and around the
-// box where they are ragged (at the picture's border, raggedness alone cuts and joins slivers).
+// Each class does to the conductors what its name says: counted over the whole board where edges are clean, and around
+// the box where they are ragged (at the picture's border, raggedness alone cuts and joins slivers).
 func TestDefectsDoWhatTheirClassSays(t *testing.T) {
 	copperChange := map[string]int{Open: 1, Short: -1, Copper: 1}
 	seen := map[string]int{}
@@ -115,7 +115,8 @@ func TestDefectsDoWhatTheirClassSays(t *testing.T) {
 			"there is a new island of copper":   {after.islands(0, d.Box) > before.islands(0, d.Box), d.Class == Copper},
 			"there is a new hole in the copper": {after.islands(255, d.Box) > before.islands(255, d.Box), d.Class == PinHole},
 		} {
-			// An open may cut off a small end, and a short may close a ring: other truths than theirs are not asked of them.
+			// An open may cut off a small end, and a short may close a ring: other truths than theirs are not asked of
+			// them.
 			if c.got != c.want && (c.want || d.Class != Open && d.Class != Short) {
 				t.Errorf("seed %d: %s at %v: %s: got %v, want %v", seed, d.Class, d.Box, what, c.got, c.want)
 			}

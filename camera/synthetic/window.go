@@ -43,8 +43,8 @@ func (w window) changed(other window) (count int, bounds image.Rectangle) {
 	return count, bounds.Add(w.area.Min)
 }
 
-// pieces labels the connected areas of one value (copper or ground; pixels touch along sides): a label from 1 on per pixel,
-// and the size of each area.
+// pieces labels the connected areas of one value (copper or ground; pixels touch along sides): a label from 1 on per
+// pixel, and the size of each area.
 func (w window) pieces(v byte) (labels []int32, sizes []int) {
 	labels = make([]int32, len(w.copper))
 	width := w.area.Dx()

@@ -14,14 +14,16 @@ import (
 type Config struct {
 	// Path is the film's file: any container and codec that the machine's OpenCV reads.
 	Path string
-	// NoSerial leaves the serial empty; false means the film's name without ending, "-" and the frame's number in six digits, from 1.
+	// NoSerial leaves the serial empty; false means the film's name without ending, "-" and the frame's number in six
+	// digits, from 1.
 	NoSerial bool
-	// MaxBytes is the largest frame, in bytes of raw pixels (3 x width x height); a film with larger ones is refused. 0 means
-	// 64 MiB, what a node takes by default.
+	// MaxBytes is the largest frame, in bytes of raw pixels (3 x width x height); a film with larger ones is refused. 0
+	// means 64 MiB, what a node takes by default.
 	MaxBytes int64
 }
 
-// check fills in what zero means, and says what is wrong with the path before OpenCV, whose word for everything is "cannot open".
+// check fills in what zero means, and says what is wrong with the path before OpenCV, whose word for everything is
+// "cannot open".
 func (c Config) check() (Config, error) {
 	if c.MaxBytes < 0 {
 		return c, fmt.Errorf("%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d", inspection.ErrInvalid, c.MaxBytes, int64(camera.DefaultMaxBytes))

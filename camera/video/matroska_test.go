@@ -30,8 +30,8 @@ func element(id uint32, inside ...[]byte) []byte {
 
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// triggered writes a Matroska film as a recorder of a triggered camera does: each frame with its own time, and no number of
-// frames. It returns its bytes and where each frame ends.
+// triggered writes a Matroska film as a recorder of a triggered camera does: each frame with its own time, and no
+// number of frames. It returns its bytes and where each frame ends.
 func triggered(t *testing.T, times []time.Duration) (film []byte, ends []int) {
 	t.Helper()
 	picture := image.NewRGBA(image.Rect(0, 0, width, height))

@@ -60,8 +60,8 @@ func (s *Source) Len() int {
 	return s.declared
 }
 
-// Next decodes the next frame. OpenCV has one word for the end and for what it cannot decode: where it stops more than a
-// frame short of what the header declares, one ErrShot says so before io.EOF does.
+// Next decodes the next frame. OpenCV has one word for the end and for what it cannot decode: where it stops more than
+// a frame short of what the header declares, one ErrShot says so before io.EOF does.
 func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
 	if s.closed {
 		return camera.Shot{}, fmt.Errorf("film %s: %w", s.config.Path, inspection.ErrClosed)
@@ -86,8 +86,9 @@ func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
 	return s.shot()
 }
 
-// missing says what the film lacks at its end, and "" where it is whole. Matroska has no number of frames: OpenCV makes one of the
-// film's length and a rate, which says nothing of a camera that was triggered. So the times of the frames decide where there are any.
+// missing says what the film lacks at its end, and "" where it is whole. Matroska has no number of frames: OpenCV makes
+// one of the film's length and a rate, which says nothing of a camera that was triggered. So the times of the frames
+// decide where there are any.
 func (s *Source) missing() string {
 	rate := s.film.Get(gocv.VideoCaptureFPS)
 	if s.last <= 0 || !(rate > 0) {

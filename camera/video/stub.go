@@ -10,7 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// This file stands in where the program was built without OpenCV: Open fails, so that nothing else here is ever reached.
+// This file stands in where the program was built without OpenCV: Open fails, so that nothing else here is ever
+// reached.
 
 var errMissing = fmt.Errorf("%w: built without OpenCV's video input: run `make setup && make build`, or build with -tags gocv_specific_modules,gocv_videoio; or stream a folder of pictures", inspection.ErrUnavailable)
 

@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/childnode"
 )
 
-// sweepIsShown runs a sweep against a node. Points may be void, and a load may not be borne: the machine is not the test's
-// alone.
+// sweepIsShown runs a sweep against a node. Points may be void, and a load may not be borne: the machine is not the
+// test's alone.
 func sweepIsShown(t *testing.T, n *childnode.Node) {
 	t.Helper()
 	plot := filepath.Join(t.TempDir(), "plot.html")
@@ -22,7 +22,8 @@ func sweepIsShown(t *testing.T, n *childnode.Node) {
 	}
 	seconds := 0.5
 	out, errs, status := sweep(seconds)
-	for status == 1 && strings.Contains(errs, "give more --seconds") && seconds < 60 { // a busy machine judges no frame in that time
+	// a busy machine judges no frame in that time
+	for status == 1 && strings.Contains(errs, "give more --seconds") && seconds < 60 {
 		seconds *= 4
 		out, errs, status = sweep(seconds)
 	}

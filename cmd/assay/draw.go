@@ -43,8 +43,8 @@ func (a *app) drawResult(ctx context.Context, client assayv1.ResultServiceClient
 	return writeFile(file, func(w io.Writer) error { return chart.Frame(w, frame, foundBy(j), heat) })
 }
 
-// frameOf reads a result and its image as the camera sent it: without a byte where the node does not keep it. A result is
-// told before its image is written: one that comes still is waited for.
+// frameOf reads a result and its image as the camera sent it: without a byte where the node does not keep it. A result
+// is told before its image is written: one that comes still is waited for.
 func (a *app) frameOf(ctx context.Context, client assayv1.ResultServiceClient, id string) (*assayv1.Result, inspection.Image, error) {
 	var resp *assayv1.GetResultResponse
 	for end := time.Now().Add(time.Minute); ; {
@@ -81,7 +81,8 @@ func toCome(resp *assayv1.GetResultResponse) bool {
 	return len(resp.GetImage()) == 0 && im.GetSize() > 0 && im.GetState() == assayv1.ImageState_IMAGE_STATE_PENDING
 }
 
-// foundBy is what a judgement has to show. A class that the font lacks is known by its number, as in the table of defects.
+// foundBy is what a judgement has to show. A class that the font lacks is known by its number, as in the table of
+// defects.
 func foundBy(j *assayv1.Judgement) []chart.Found {
 	var found []chart.Found
 	for _, d := range j.GetDefects() {

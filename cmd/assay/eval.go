@@ -231,7 +231,8 @@ func (a *app) modelOf(ctx context.Context, conn *grpc.ClientConn, run *evalRun) 
 }
 
 // checkClasses refuses a set that was annotated with other classes than the model calls, before a picture is sent. Of a
-// detector's set a class that no box has is left out, and one that only the model knows is added: it may call it falsely.
+// detector's set a class that no box has is left out, and one that only the model knows is added: it may call it
+// falsely.
 func (r *evalRun) checkClasses(labels []string) error {
 	r.labels = labels
 	if len(labels) == 0 || r.set.Task == eval.Anomaly {

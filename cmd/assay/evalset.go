@@ -85,8 +85,8 @@ type recorded struct {
 	sent    map[uint64]int // image index by seq
 }
 
-// eachResult reads the results page by page and hands over the first model judgement of each, nil where there is none. The
-// run gets the model and recipe that judged; where they changed on the way, the figures would be of neither.
+// eachResult reads the results page by page and hands over the first model judgement of each, nil where there is none.
+// The run gets the model and recipe that judged; where they changed on the way, the figures would be of neither.
 func (a *app) eachResult(ctx context.Context, rec *recorded, run *evalRun, each func(image int, r *assayv1.Result, j *assayv1.Judgement) error) error {
 	// Small pages: a result may bring masks.
 	req := &assayv1.ListResultsRequest{PageSize: 200, Ascending: true, Filter: &assayv1.ResultFilter{Session: rec.session, Simulated: assayv1.Simulated_SIMULATED_ONLY}}

@@ -14,7 +14,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// saveFalseCalls writes the frames that a model called and people found good into a folder: the good pictures that the model knows least.
+// saveFalseCalls writes the frames that a model called and people found good into a folder: the good pictures that the
+// model knows least.
 func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceClient, filter *assayv1.ResultFilter, dir string) error {
 	if len(filter.GetVerdicts()) > 0 {
 		return fmt.Errorf("%w: --false-calls with --verdict: what people found good is PASS now: leave --verdict out", errUsage)
@@ -90,7 +91,8 @@ func falselyCalled(r *assayv1.Result) bool {
 	return false
 }
 
-// saveFrame writes a result's image as its camera sent it, raw pixels as PNG, and returns the file's name: empty where there is no image any more.
+// saveFrame writes a result's image as its camera sent it, raw pixels as PNG, and returns the file's name: empty where
+// there is no image any more.
 func (a *app) saveFrame(ctx context.Context, client assayv1.ResultServiceClient, id, dir string) (string, error) {
 	_, im, err := a.frameOf(ctx, client, id)
 	if err != nil || len(im.Data.Bytes()) == 0 {

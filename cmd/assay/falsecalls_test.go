@@ -11,7 +11,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Of the boards that were called, only the one that a person found good comes into the folder, with the bytes that the camera sent.
+// Of the boards that were called, only the one that a person found good comes into the folder, with the bytes that the
+// camera sent.
 func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 	n := node(t)
 	demo, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))

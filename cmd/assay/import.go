@@ -273,8 +273,9 @@ func (a *app) printFields(title string, fields []proposal.Field, s proposal.Stan
 	return nil
 }
 
-// writeVersion writes a version's two files into the next free number below home, and returns the folder. It lies there whole or
-// not at all, and on disk. A graph that is the newest version's already is refused unless it comes again on purpose.
+// writeVersion writes a version's two files into the next free number below home, and returns the folder. It lies there
+// whole or not at all, and on disk. A graph that is the newest version's already is refused unless it comes again on
+// purpose.
 func writeVersion(home string, graph, manifest []byte, again bool) (string, error) {
 	out := filepath.Dir(home)
 	if err := os.MkdirAll(home, 0o750); err != nil {

@@ -190,7 +190,8 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 		t.Fatal(err)
 	}
 	large := filepath.Join(dir, "large.onnx")
-	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraph+1)); err != nil { // takes no room
+	// takes no room
+	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraph+1)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

@@ -156,7 +156,8 @@ func TestStreamShowsAndRecordsEveryPicture(t *testing.T) {
 	}
 	contains(t, one, first.ID, first.Frame.Serial, "pcb-pair@1", "demo-board revision 1", "LOT-7", "picture: 640x640 px")
 
-	// A template of another product: the board is judged, and everything differs. A template that is not there: not judged.
+	// A template of another product: the board is judged, and everything differs. A template that is not there: not
+	// judged.
 	wrong, _ := series.Board(0)
 	data, _ := wrong.JPEG(95)
 	other := t.TempDir()

@@ -200,7 +200,8 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 	if status := curl(t, n, "POST", "/v1/parts/"+id+"/serial", `{"serial": "SN8"}`, nil); status != http.StatusConflict {
 		t.Errorf("another serial: got %d, want 409", status)
 	}
-	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "SN9", "--bind", id); status != 0 || !strings.Contains(out, "SN9") { // said again
+	// said again
+	if out, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "SN9", "--bind", id); status != 0 || !strings.Contains(out, "SN9") {
 		t.Errorf("assay parts --bind: exit status %d\n%s%s", status, out, errs)
 	}
 	if found = parts("serial=SN9"); len(found) != 1 || found[0].GetId() != id {

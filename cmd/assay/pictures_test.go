@@ -81,7 +81,8 @@ func TestStreamOfAFolderLeavesNothingOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"E-0.jpg", "E-1.jpg"} { // the node finds these: its reason is one, though they are two frames
+	// the node finds these: its reason is one, though they are two frames
+	for _, name := range []string{"E-0.jpg", "E-1.jpg"} {
 		putFile(t, filepath.Join(dir, name), jpeg[:len(jpeg)/2])
 	}
 	putFile(t, filepath.Join(dir, "notes.txt"), []byte("of a person"))

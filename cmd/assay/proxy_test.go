@@ -38,7 +38,8 @@ func TestNoCommandAsksTheProxyOfTheEnvironment(t *testing.T) {
 		{"bench", "-r", "demo-board", "--boards", "1", "--seconds", "0.1", "--budget", "1m"},
 	} {
 		t.Run(args[0], func(t *testing.T) {
-			if _, errs, status := assay(t, env, append([]string{"--addr", addr}, args...)...); status != 0 && status != 3 { // 3: it ran to its end
+			// 3: it ran to its end
+			if _, errs, status := assay(t, env, append([]string{"--addr", addr}, args...)...); status != 0 && status != 3 {
 				t.Errorf("exit status %d\n%s", status, errs)
 			}
 		})

@@ -359,7 +359,8 @@ func imageOf(im *assayv1.ImageInfo) string {
 	return strings.Join(append(words, imageState(im.GetState())), ", ")
 }
 
-// timingsOf lists the steps that were measured. The commit is not among them in the record: it ends after the row is written.
+// timingsOf lists the steps that were measured. The commit is not among them in the record: it ends after the row is
+// written.
 func timingsOf(t *assayv1.Timings) string {
 	var steps []string
 	for _, s := range []struct {

@@ -126,8 +126,8 @@ func (a *app) stream(ctx context.Context, s *camera.Stream, src cli.Stamped, qui
 	return sum.Check()
 }
 
-// stillWaiting says what for while nothing comes: a picture that has time waits long for a node that is away or slow. What it
-// returns ends it.
+// stillWaiting says what for while nothing comes: a picture that has time waits long for a node that is away or slow.
+// What it returns ends it.
 func stillWaiting(s *camera.Stream) (stop func()) {
 	tick, done := time.NewTicker(15*time.Second), make(chan struct{})
 	go func() {

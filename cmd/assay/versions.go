@@ -101,7 +101,8 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	return err
 }
 
-// sendFile sends a file's name, size and digest, then its bytes. The file is read twice: what changes in between is refused.
+// sendFile sends a file's name, size and digest, then its bytes. The file is read twice: what changes in between is
+// refused.
 func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) error {
 	f, err := os.Open(filepath.Join(dir, filepath.FromSlash(name)))
 	if err != nil {

@@ -69,8 +69,8 @@ func (s *site) as(path string) (address string, options []grpc.DialOption) {
 	return c.Addresses[0], options
 }
 
-// TestANetworkNeedsACredential: who can open control.sock makes a key, and with it a camera on another machine has its frames judged. Without it
-// nobody is answered, and when it is revoked the camera keeps its frames.
+// TestANetworkNeedsACredential: who can open control.sock makes a key, and with it a camera on another machine has its
+// frames judged. Without it nobody is answered, and when it is revoked the camera keeps its frames.
 func TestANetworkNeedsACredential(t *testing.T) {
 	s := newSite(t, "", generous)
 	openToNetwork(t, s)

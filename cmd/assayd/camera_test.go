@@ -76,15 +76,15 @@ func (p *parts) Next(ctx context.Context) (camera.Shot, error) {
 
 func (p *parts) Close() error { return nil }
 
-// connect opens a camera's stream to the site and waits until the node has told it the recipe's terms: until then frames
-// have the camera's own budget. It is quick to come back, for the tests' sake.
+// connect opens a camera's stream to the site and waits until the node has told it the recipe's terms: until then
+// frames have the camera's own budget. It is quick to come back, for the tests' sake.
 func (s *site) connect() *camera.Stream {
 	s.t.Helper()
 	return s.connectAs("cam-1", nil)
 }
 
-// connectAs does so under a camera's name, with options of gRPC such as a credential. Two cameras of one name would send each other's pictures
-// again, which the recipe refuses.
+// connectAs does so under a camera's name, with options of gRPC such as a credential. Two cameras of one name would
+// send each other's pictures again, which the recipe refuses.
 func (s *site) connectAs(name string, options []grpc.DialOption) *camera.Stream {
 	s.t.Helper()
 	cfg := camera.DefaultStream()

@@ -34,8 +34,8 @@ func picturePath(t *testing.T) string {
 	return path
 }
 
-// A frame whose verdict came too late only has to be recorded. That takes two deliveries at most, and the record says once
-// each what the camera and the node told the line.
+// A frame whose verdict came too late only has to be recorded. That takes two deliveries at most, and the record says
+// once each what the camera and the node told the line.
 func TestLateFramesAreRecordedAndForgotten(t *testing.T) {
 	const frames = 10
 	s := newSite(t, "", generous)

@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestTheCheckSeesEveryFault is the control of the tests that prove by check: a record that a healthy node wrote passes,
-// and each way to spoil a copy of it is found and named.
+// TestTheCheckSeesEveryFault is the control of the tests that prove by check: a record that a healthy node wrote
+// passes, and each way to spoil a copy of it is found and named.
 func TestTheCheckSeesEveryFault(t *testing.T) {
 	const frames = 16
 	s := newSite(t, "", generous)

@@ -24,8 +24,9 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestKilledNodesAndReceiversMissNoPart kills the node and the receiver ten times each while 5000 parts are made, every third of which changes
-// its verdict later. The last state of each part arrives, the states of a part come in order, and what comes twice has the same id.
+// TestKilledNodesAndReceiversMissNoPart kills the node and the receiver ten times each while 5000 parts are made, every
+// third of which changes its verdict later. The last state of each part arrives, the states of a part come in order,
+// and what comes twice has the same id.
 func TestKilledNodesAndReceiversMissNoPart(t *testing.T) {
 	const parts, batch, killEvery = 5000, 100, 5
 	dir := t.TempDir()
@@ -80,7 +81,8 @@ func TestKilledNodesAndReceiversMissNoPart(t *testing.T) {
 	t.Logf("%d parts over 10 kills of the node and 10 of the receiver: %d messages, %d of them repeats", parts, got.messages, got.repeats)
 }
 
-// makeParts records drops, which become parts without a model, and what was announced of every third: its verdict changes.
+// makeParts records drops, which become parts without a model, and what was announced of every third: its verdict
+// changes.
 func (s *site) makeParts(first, n int) {
 	s.t.Helper()
 	s.until("a batch of parts is recorded", func() bool {

@@ -63,8 +63,8 @@ func (f *filler) fill() {
 }
 
 // TestAFullDiskRecordsNothingThatIsNotThere fills the disk under the real program while frames come. What it answers as
-// recorded is in the database; every other frame gets its fallback, and the node says that it is not ready and why. When
-// there is room again the same process records again, and in the end every frame is recorded once.
+// recorded is in the database; every other frame gets its fallback, and the node says that it is not ready and why.
+// When there is room again the same process records again, and in the end every frame is recorded once.
 func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 	const before, refusals, after = 10, 12, 5
 	disk := smallDisk(t, "64m")
@@ -160,8 +160,8 @@ func (s *site) verdict(ticket *camera.Ticket) camera.Outcome {
 	return o
 }
 
-// recordIsWhatWasTold looks into the database while the disk is full: what was answered as recorded is there. Of what was
-// refused some is not, or the disk was not full.
+// recordIsWhatWasTold looks into the database while the disk is full: what was answered as recorded is there. Of what
+// was refused some is not, or the disk was not full.
 func (s *site) recordIsWhatWasTold(tickets []*camera.Ticket, refused map[inspection.ResultID]bool) {
 	s.t.Helper()
 	told := map[string]bool{}

@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/camera"
 )
 
-// TestSIGTERMAnswersWhatIsIn ends a node that holds frames, most of which nobody judged yet: each is judged, recorded and
-// answered at its first delivery, and the program ends with status 0.
+// TestSIGTERMAnswersWhatIsIn ends a node that holds frames, most of which nobody judged yet: each is judged, recorded
+// and answered at its first delivery, and the program ends with status 0.
 func TestSIGTERMAnswersWhatIsIn(t *testing.T) {
 	const frames = distinct // none looks like another, which the recipe would refuse
 	s := newSite(t, "", generous)

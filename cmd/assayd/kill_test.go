@@ -17,11 +17,13 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestKilledNodesLoseNothingAndJudgeNothingTwice streams 500 frames to the real program and kills it again and again: at
-// random moments while frames are in flight, and between a commit and its reply, where a node knows something that nobody
-// was told yet. The record then holds every frame once, all that the camera was told, and no PASS that no model spoke.
+// TestKilledNodesLoseNothingAndJudgeNothingTwice streams 500 frames to the real program and kills it again and again:
+// at random moments while frames are in flight, and between a commit and its reply, where a node knows something that
+// nobody was told yet. The record then holds every frame once, all that the camera was told, and no PASS that no model
+// spoke.
 //
-// The kills are spread over the run: a frame that is in flight at two of them in a row would rightly be poison (ADR 0004).
+// The kills are spread over the run: a frame that is in flight at two of them in a row would rightly be poison (ADR
+// 0004).
 func TestKilledNodesLoseNothingAndJudgeNothingTwice(t *testing.T) {
 	const frames = 500
 	seed := uint64(time.Now().UnixNano())
@@ -112,7 +114,8 @@ func (s *site) killInFlight(node *process, stream *camera.Stream, answered *atom
 	node.kill()
 }
 
-// keptIsKept looks at a killed node's directory before anybody tidied it up: every image that a row calls kept is there.
+// keptIsKept looks at a killed node's directory before anybody tidied it up: every image that a row calls kept is
+// there.
 func (s *site) keptIsKept(src *parts) {
 	s.t.Helper()
 	rows, err := readRecord(s.data)

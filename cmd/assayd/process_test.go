@@ -25,8 +25,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// patience is how long a test waits for what must happen. It is long because a machine may be busy, and no test measures
-// by it.
+// patience is how long a test waits for what must happen. It is long because a machine may be busy, and no test
+// measures by it.
 const patience = 10 * time.Minute
 
 // site is what outlives a node's process: its data, its recipe and its addresses.

@@ -134,8 +134,9 @@ type tally struct {
 	unjudged                       map[inspection.Reason]int // why the first judgement is not the model's
 }
 
-// check holds a record against what the camera knows and names everything that breaks the promise: every frame once, none
-// twice, no PASS that no model spoke, no verdict milder than what the line acted on, no image called kept without its bytes.
+// check holds a record against what the camera knows and names everything that breaks the promise: every frame once,
+// none twice, no PASS that no model spoke, no verdict milder than what the line acted on, no image called kept without
+// its bytes.
 func check(data string, rows []*row, want expected) (sum tally, problems []string) {
 	wrong := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	seen := map[uint64]bool{}

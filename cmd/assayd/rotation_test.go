@@ -16,8 +16,9 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestRotation replaces the node's CA and certificate, and the key of one camera, while eight cameras stream. Then it starts the node again, so that
-// all connect anew, with the credentials that they have. Every frame is judged and recorded.
+// TestRotation replaces the node's CA and certificate, and the key of one camera, while eight cameras stream. Then it
+// starts the node again, so that all connect anew, with the credentials that they have. Every frame is judged and
+// recorded.
 func TestRotation(t *testing.T) {
 	const cameras, frames = 8, 12
 	s := newSite(t, "", generous)

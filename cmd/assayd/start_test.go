@@ -138,8 +138,8 @@ const void *OrtGetApiBase(void) { return &base; }
 	return library
 }
 
-// TestRecipesThatCannotJudgeSayWhy: a node with a corrupt model, and a recipe that names a model which is not there, says why
-// they do not judge. It is ready for the recipe beside them, and not ready when that one goes too.
+// TestRecipesThatCannotJudgeSayWhy: a node with a corrupt model, and a recipe that names a model which is not there,
+// says why they do not judge. It is ready for the recipe beside them, and not ready when that one goes too.
 func TestRecipesThatCannotJudgeSayWhy(t *testing.T) {
 	s := newSite(t, "", generous)
 	shipped := filepath.Join("..", "..", "models", "pcb-pair", "1")

@@ -20,7 +20,8 @@ import (
 	"github.com/assay-vision/assay/store/pgtest"
 )
 
-// inSecureCluster makes the node of a site one of a cluster that gossips with a key and asks who calls, also on this machine.
+// inSecureCluster makes the node of a site one of a cluster that gossips with a key and asks who calls, also on this
+// machine.
 func (s *site) inSecureCluster(name, keyFile, gossip string, join ...string) {
 	s.set = append(s.set, "node.name="+name, "access.require=always", "cluster.key_file="+keyFile, "listen.cluster="+gossip, "cluster.join="+strings.Join(join, ","))
 	s.grpc, s.set = "unix:"+filepath.Join(s.data, "control.sock"), append(s.set, "listen.grpc="+s.grpc)
@@ -44,8 +45,8 @@ func (s *site) memberNames(conn *grpc.ClientConn) string {
 	return strings.Join(names, " ")
 }
 
-// TestStranger: who has stolen the key of the gossip can join it, and no more. No frame reaches him, and none is taken from him. A key that is
-// revoked on one node is refused by the others. And a node that was invited is none.
+// TestStranger: who has stolen the key of the gossip can join it, and no more. No frame reaches him, and none is taken
+// from him. A key that is revoked on one node is refused by the others. And a node that was invited is none.
 func TestStranger(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "cluster.key")
 	if err := os.WriteFile(key, []byte("q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83vASNFZ4k=\n"), 0o600); err != nil {
@@ -98,7 +99,8 @@ func TestStranger(t *testing.T) {
 		s.until("all are in the gossip", func() bool { return len(strings.Fields(s.memberNames(s.conn))) == 3 })
 	}
 
-	// A key that is made on one node counts on the others, and no longer when it is revoked. The stranger learns of none.
+	// A key that is made on one node counts on the others, and no longer when it is revoked. The stranger learns of
+	// none.
 	made, err := assayv1.NewAccessServiceClient(atA).CreateKey(t.Context(), &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "anna", Role: "viewer"}})
 	if err != nil {
 		t.Fatal(err)

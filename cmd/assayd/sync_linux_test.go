@@ -17,14 +17,14 @@ import (
 )
 
 // TestEveryRecordedAnswerFollowsItsSync watches the system calls of the real program from the camera's frames to its
-// answers. strace stops a thread before and after each call and writes the two down in that order, so what stands earlier in
-// its trace came earlier, whatever the threads did.
+// answers. strace stops a thread before and after each call and writes the two down in that order, so what stands
+// earlier in its trace came earlier, whatever the threads did.
 //
-// The argument, for every result id: the id is text in the row of its result and in the answer to the camera, and no other
-// message of the node to this camera holds it. The first write to the write-ahead log that holds the id is therefore part of the commit of that
-// row. The store has one writer and SQLite writes all of a commit before it syncs the log, so the first fdatasync of the
-// log that begins after that write has ended covers the whole commit. It must have ended, with success, before the first
-// write to a socket that holds the id begins.
+// The argument, for every result id: the id is text in the row of its result and in the answer to the camera, and no
+// other message of the node to this camera holds it. The first write to the write-ahead log that holds the id is
+// therefore part of the commit of that row. The store has one writer and SQLite writes all of a commit before it syncs
+// the log, so the first fdatasync of the log that begins after that write has ended covers the whole commit. It must
+// have ended, with success, before the first write to a socket that holds the id begins.
 func TestEveryRecordedAnswerFollowsItsSync(t *testing.T) {
 	const frames = 30
 	strace, err := exec.LookPath("strace")
@@ -94,8 +94,8 @@ type call struct {
 	ids  []string // that change their state when it ends
 }
 
-// readTrace follows the ids through a trace, counts the syncs of the log, and names every id that left for a socket before
-// its sync, that left never, or that was never written.
+// readTrace follows the ids through a trace, counts the syncs of the log, and names every id that left for a socket
+// before its sync, that left never, or that was never written.
 func readTrace(trace string, ids []string) (syncs int, problems []string) {
 	at, left := map[string]passage{}, map[string]bool{}
 	for _, id := range ids {

@@ -136,7 +136,8 @@ func warnOfLesson(out io.Writer, l *teach.Model) {
 
 func (t teachFlags) home() string { return filepath.Join(t.models, t.name) }
 
-// versionBefore finds the newest version, 0 where there is none, and the folder of its good pictures where they are to be added to.
+// versionBefore finds the newest version, 0 where there is none, and the folder of its good pictures where they are to
+// be added to.
 func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	switch {
 	case t.name == "":

@@ -13,8 +13,8 @@ import (
 	"github.com/assay-vision/assay/teach"
 )
 
-// mostPictures is how many good pictures a lesson takes. More would fill the memory and take minutes, for the model remembers 10,000 places
-// however many there are.
+// mostPictures is how many good pictures a lesson takes. More would fill the memory and take minutes, for the model
+// remembers 10,000 places however many there are.
 const mostPictures = 1000
 
 // goodPictures are the pictures that the command names, those of the version before first.

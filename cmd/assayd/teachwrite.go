@@ -74,7 +74,8 @@ func writeFile(name string, data []byte) error {
 
 func writePNG(name string, im image.Image) ([]byte, error) {
 	var data bytes.Buffer
-	quick := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as the model's look at the picture
+	// the default takes as long as the model's look at the picture
+	quick := png.Encoder{CompressionLevel: png.BestSpeed}
 	if err := quick.Encode(&data, im); err != nil {
 		return nil, err
 	}

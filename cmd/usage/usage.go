@@ -1,4 +1,5 @@
-// Package usage tells whoever typed a command what is wrong with it, alike for both programs. It does not know their commands.
+// Package usage tells whoever typed a command what is wrong with it, alike for both programs. It does not know their
+// commands.
 package usage
 
 import (
@@ -22,7 +23,8 @@ func CheckFlags(root *cobra.Command) {
 	})
 }
 
-// Mistyped returns an error that wraps Err where the first argument was meant for a subcommand of cmd, and nil where it was not.
+// Mistyped returns an error that wraps Err where the first argument was meant for a subcommand of cmd, and nil where it
+// was not.
 func Mistyped(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || !cmd.HasAvailableSubCommands() {
 		return nil

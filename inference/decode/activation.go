@@ -6,8 +6,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// activate makes the scores of one row of an output, the values from at on, as many as into holds. Without activation each must
-// be a score already.
+// activate makes the scores of one row of an output, the values from at on, as many as into holds. Without activation
+// each must be a score already.
 func (b *base) activate(t tensor, at int, into []float64) error {
 	row := t.data[at : at+len(into)]
 	switch b.activation {

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// anomaly reads how unlike normal pictures one is: a score for the whole, a map that says where, or both, as anomalib exports
-// them.
+// anomaly reads how unlike normal pictures one is: a score for the whole, a map that says where, or both, as anomalib
+// exports them.
 type anomaly struct {
 	mapped
 	picture, places *minMax // how raw scores become scores; nil: they are scores already
@@ -99,8 +99,8 @@ func (t *tensor) checkBits() error {
 	return nil
 }
 
-// answer finds the regions of a map or mask. The strongest gets the picture's score and none a higher one; where there is
-// none, the picture as a whole gets it.
+// answer finds the regions of a map or mask. The strongest gets the picture's score and none a higher one; where there
+// is none, the picture as a whole gets it.
 func (d *anomaly) answer(s *scratch, in answers) (Answer, error) {
 	value := []float32(nil)
 	if in.places != nil {

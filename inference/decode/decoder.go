@@ -22,10 +22,10 @@ type Output struct {
 
 // Decoder turns the outputs of one sample into candidates. A Decoder may be shared by goroutines.
 type Decoder interface {
-	// Decode reads the sample at index sample of the batch and returns what the model says in pixels of the frame that p
-	// describes; what lies wholly outside the frame is left out. An output that is missing, empty,
-	// misshapen, or holds a value that cannot be right (not finite, a score outside 0..1, a box without area) is an error
-	// that wraps inspection.ErrModelOutput: never a candidate, and never silently left out. A placement that is none wraps
+	// Decode reads the sample at index sample of the batch and returns what the model says in pixels of the frame that
+	// p describes; what lies wholly outside the frame is left out. An output that is missing, empty, misshapen, or
+	// holds a value that cannot be right (not finite, a score outside 0..1, a box without area) is an error that wraps
+	// inspection.ErrModelOutput: never a candidate, and never silently left out. A placement that is none wraps
 	// inspection.ErrInvalid. Decode keeps none of outs.
 	Decode(outs []Output, sample int, p inspection.Placement) (Answer, error)
 }
@@ -34,9 +34,11 @@ type Decoder interface {
 type Answer struct {
 	Candidates []inspection.Candidate // by falling score
 	Parts      []Part                 // nothing by themselves; where the picture is a tile, parts of something larger
-	Second     []bool                 // by candidate: nms.class_agnostic keeps it for the recipe alone, behind a surer one of another class; may be nil
-	Unlisted   float64                // the score up to which the model may have seen more than it has rows for; 0: there was room left
-	Heatmap    *Map                   // nil where the model gives none
+	// by candidate: nms.class_agnostic keeps it for the recipe alone, behind a surer one of another class; may be nil
+	Second []bool
+	// the score up to which the model may have seen more than it has rows for; 0: there was room left
+	Unlisted float64
+	Heatmap  *Map // nil where the model gives none
 }
 
 // Best returns the candidates that stay where no recipe rules.
@@ -50,16 +52,16 @@ func (a Answer) Best() []inspection.Candidate {
 	return out
 }
 
-// Part is a region below output.min_region that ends at the picture's border. If the picture is a tile, the region may go on
-// behind it and be large enough as a whole.
+// Part is a region below output.min_region that ends at the picture's border. If the picture is a tile, the region may
+// go on behind it and be large enough as a whole.
 type Part struct {
 	inspection.Candidate
 	Cells int // of the map
 	Least int // output.min_region
 }
 
-// Border is within which part of a tile's side its border counts as reached: models place the sides of what is cut off no
-// more exactly than that.
+// Border is within which part of a tile's side its border counts as reached: models place the sides of what is cut off
+// no more exactly than that.
 const Border = 1.0 / 64
 
 // Map is a raw anomaly map: Values row by row, Width of them a row, spread evenly over Area.
@@ -161,8 +163,8 @@ func (b *base) tensor(outs []Output, role string, sample int) (tensor, error) {
 	return tensor{name: name, shape: shape, data: data, open: o.Open}, nil
 }
 
-// fits reports whether an output has the axes asked for, none of length 0 that may not be, and as many values as its shape
-// says.
+// fits reports whether an output has the axes asked for, none of length 0 that may not be, and as many values as its
+// shape says.
 func (o Output) fits(axes []models.Axis) bool {
 	left, empty := int64(len(o.Data)), false
 	for i, n := range o.Shape {
@@ -218,12 +220,12 @@ func score(v float32) (float64, bool) {
 	return min(max(s, 0), 1), true
 }
 
-// floor returns the threshold that a manifest states as float32 may hold it: graphs speak in float32, and the one nearest to 0.9
-// is below it. Their 0.9 reaches a threshold of 0.9.
+// floor returns the threshold that a manifest states as float32 may hold it: graphs speak in float32, and the one
+// nearest to 0.9 is below it. Their 0.9 reaches a threshold of 0.9.
 func floor(threshold float64) float64 { return min(threshold, float64(float32(threshold))) }
 
-// decimal returns the score that a candidate gets: s, or the number of seven decimals that is nearest to it where that is higher. So a
-// graph's 0.9 reaches a recipe's 0.9 too, and no score is ever less than the graph's.
+// decimal returns the score that a candidate gets: s, or the number of seven decimals that is nearest to it where that
+// is higher. So a graph's 0.9 reaches a recipe's 0.9 too, and no score is ever less than the graph's.
 func decimal(s float64) float64 { return max(s, math.Round(s*1e7)/1e7) }
 
 func (t tensor) badScore(i int) error {

@@ -69,8 +69,8 @@ const prototypesOfBlank = 3
 // asIs is the placement of a frame that has the input's size.
 var asIs = inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 64, Height: 32}
 
-// blank returns outputs in which nothing is seen: scores 0, boxes of 8x8 px where they are an output of their own. m has a batch
-// of n; axes that it leaves open are as long as anchors says, but for those of prototypes.
+// blank returns outputs in which nothing is seen: scores 0, boxes of 8x8 px where they are an output of their own. m
+// has a batch of n; axes that it leaves open are as long as anchors says, but for those of prototypes.
 func blank(m models.Manifest, n, anchors int64) []Output {
 	var outs []Output
 	for role, axes := range m.OutputAxes() {
@@ -173,9 +173,10 @@ func TestYOLOX(t *testing.T) {
 	outs := blank(m, 1, 0) // [1,8+2,7]
 	o := output(outs, "o")
 	set := func(anchor int, row ...float32) { copy(o.Data[anchor*7:], row) }
-	set(5, 0.5, 0.25, 0, float32(math.Log(2)), 0.5, 1, 0.75) // stride 16, cell 1,1: centre 24,20, size 16x32, both classes
-	set(9, 0, 0.5, 0, 0, 1, 0, 0.25)                         // stride 32, cell 1,0: centre 32,16, size 32x32
-	set(2, 0, 0, 0, 0, 0.5, 0.25, 0.25)                      // 0.125: below the floor
+	// stride 16, cell 1,1: centre 24,20, size 16x32, both classes
+	set(5, 0.5, 0.25, 0, float32(math.Log(2)), 0.5, 1, 0.75)
+	set(9, 0, 0.5, 0, 0, 1, 0, 0.25)    // stride 32, cell 1,0: centre 32,16, size 32x32
+	set(2, 0, 0, 0, 0, 0.5, 0.25, 0.25) // 0.125: below the floor
 	got, err := decoder(t, m).Decode(outs, 0, asIs)
 	if err != nil {
 		t.Fatal(err)
@@ -388,7 +389,8 @@ func TestAScoreReachesTheThresholdOfItsOwnValue(t *testing.T) {
 	}
 }
 
-// TestPaddingIsNoError: what rows hold that do not reach the floor, or lie beyond the count, does not matter if it is finite.
+// TestPaddingIsNoError: what rows hold that do not reach the floor, or lie beyond the count, does not matter if it is
+// finite.
 func TestPaddingIsNoError(t *testing.T) {
 	for _, c := range []struct {
 		output string
@@ -463,8 +465,8 @@ func TestNewRefuses(t *testing.T) {
 	}
 }
 
-// TestDecodeAsPythonDoes compares with what numpy made of the same made-up outputs, in code that shares nothing with ours
-// (inference/testdata/reference/reference.py).
+// TestDecodeAsPythonDoes compares with what numpy made of the same made-up outputs, in code that shares nothing with
+// ours (inference/testdata/reference/reference.py).
 func TestDecodeAsPythonDoes(t *testing.T) {
 	b, err := os.ReadFile("testdata/reference_decode.json")
 	if err != nil {
@@ -525,7 +527,8 @@ func TestDecodeAsPythonDoes(t *testing.T) {
 	}
 }
 
-// A list whose every row is a detection may lack others. One with padding, with an open number of rows, or of one row lacks none.
+// A list whose every row is a detection may lack others. One with padding, with an open number of rows, or of one row
+// lacks none.
 func TestAFullListSaysSo(t *testing.T) {
 	rows := func(scores ...float32) Output {
 		o := Output{Name: "o", Shape: []int64{1, int64(len(scores)), 6}}

@@ -7,9 +7,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// detections reads graphs that suppress by themselves and name the class of each box: RT-DETR and D-FINE as their authors export
-// them, TensorFlow's Object Detection API, the SSD of the ONNX model zoo, torchvision. The number of rows may differ from run
-// to run. What a row below the score floor holds besides is padding.
+// detections reads graphs that suppress by themselves and name the class of each box: RT-DETR and D-FINE as their
+// authors export them, TensorFlow's Object Detection API, the SSD of the ONNX model zoo, torchvision. The number of
+// rows may differ from run to run. What a row below the score floor holds besides is padding.
 type detections struct {
 	base
 	boxes boxReader

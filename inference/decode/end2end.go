@@ -5,9 +5,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// end2end reads YOLOv10, YOLO26, RT-DETR of Ultralytics from 8.4.48 on and other graphs of theirs that give each object once: each
-// row holds a box, the score, the class, and mask coefficients where the graph has prototypes. What a row below the score
-// floor holds besides is padding.
+// end2end reads YOLOv10, YOLO26, RT-DETR of Ultralytics from 8.4.48 on and other graphs of theirs that give each object
+// once: each row holds a box, the score, the class, and mask coefficients where the graph has prototypes. What a row
+// below the score floor holds besides is padding.
 type end2end struct {
 	base
 	boxes boxReader

@@ -62,8 +62,8 @@ func (d *mapped) scratch(w, h int, p inspection.Placement) (*scratch, error) {
 	return s, nil
 }
 
-// spans fills in for each cell of one axis the pixels of the frame whose centres lie in it, and where there are none, for a
-// cell smaller than a pixel, the one that holds the cell's centre. Input and frame are side and pixels long.
+// spans fills in for each cell of one axis the pixels of the frame whose centres lie in it, and where there are none,
+// for a cell smaller than a pixel, the one that holds the cell's centre. Input and frame are side and pixels long.
 func spans(out []span, side, scale, offset float64, pixels int) []span {
 	inFrame := func(cells float64) float64 { return (cells*side/float64(len(out)) - offset) / scale }
 	whole := func(v float64) int { return int(min(max(v, -1), float64(pixels)+1)) }

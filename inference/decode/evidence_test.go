@@ -58,7 +58,8 @@ func maskRuns(t interface{ Fatalf(string, ...any) }, m *inspection.Mask) []int {
 	return append(out, n)
 }
 
-// TestEvidenceAsPythonDoes compares with what numpy and scipy made of the same outputs (testdata/reference_evidence.py).
+// TestEvidenceAsPythonDoes compares with what numpy and scipy made of the same outputs
+// (testdata/reference_evidence.py).
 func TestEvidenceAsPythonDoes(t *testing.T) {
 	b, err := os.ReadFile("testdata/reference_evidence.json")
 	if err != nil {
@@ -197,8 +198,8 @@ func TestEvidenceRefuses(t *testing.T) {
 	}
 }
 
-// TestTheFirstOfEqualClassesWins: outputs that say nothing are background where that comes first, and in any case the same
-// class each time.
+// TestTheFirstOfEqualClassesWins: outputs that say nothing are background where that comes first, and in any case the
+// same class each time.
 func TestTheFirstOfEqualClassesWins(t *testing.T) {
 	even := []Output{{Name: "s", Shape: []int64{1, 3, 1, 2}, Data: []float32{0.25, 0.25, 0.25, 0.25, 0.25, 0.25}}}
 	for background, want := range []int{0, 1, 1} {
@@ -357,8 +358,8 @@ var evidenceLayouts = []struct {
 	{"anomaly", "{decoder: anomaly, tensors: {map: m}}", []string{"a"}},
 }
 
-// TestEvidenceLiesInTheFrame: boxes and masks lie in the frame and fit each other, a word on the whole picture has the whole
-// frame, scores fall, and no two regions of an answer share a pixel where the frame is finer than the map.
+// TestEvidenceLiesInTheFrame: boxes and masks lie in the frame and fit each other, a word on the whole picture has the
+// whole frame, scores fall, and no two regions of an answer share a pixel where the frame is finer than the map.
 func TestEvidenceLiesInTheFrame(t *testing.T) {
 	for _, layout := range evidenceLayouts {
 		m, d := evidenceModel(t, layout.task, layout.output, layout.labels...)

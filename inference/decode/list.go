@@ -66,8 +66,8 @@ func (l *list) add(class int, score float64, box inspection.Box) error {
 	return l.addRow(0, class, score, box)
 }
 
-// addRow takes one sighting from a row of the outputs, its box in pixels of the input. One that lies wholly outside the frame (in a letterbox's
-// border) is left out before suppression, so that it cannot suppress what is inside.
+// addRow takes one sighting from a row of the outputs, its box in pixels of the input. One that lies wholly outside the
+// frame (in a letterbox's border) is left out before suppression, so that it cannot suppress what is inside.
 func (l *list) addRow(row, class int, score float64, box inspection.Box) error {
 	if !(box.X2 > box.X1 && box.Y2 > box.Y1) || !finite(box.X1+box.Y1+box.X2+box.Y2) {
 		return fmt.Errorf("%w: %s with score %.4f has a box without area or end: %v", inspection.ErrModelOutput, l.base.labels[class], score, box)
@@ -89,8 +89,8 @@ func (l *list) listed(score float64) bool {
 	return score >= l.base.floor
 }
 
-// answerOf is answer for a graph that lists detections in rows of an output. Their number is fixed unless it is open; where none
-// is padding there may have been more to list. A single row is no list: it names the strongest thing.
+// answerOf is answer for a graph that lists detections in rows of an output. Their number is fixed unless it is open;
+// where none is padding there may have been more to list. A single row is no list: it names the strongest thing.
 func (l *list) answerOf(rows tensor) Answer {
 	a := l.answer()
 	if !rows.open && rows.shape[0] > 1 && l.least >= l.base.floor {
@@ -115,9 +115,9 @@ func (l *list) answer() Answer {
 }
 
 // suppress is greedy non-maximum suppression of what is sorted by falling score: it keeps the first and drops what
-// overlaps a kept one of its class by more than limit. A limit of 0 keeps all. Across classes nothing is dropped before the
-// recipe has ruled (see OnePerPlace): it may ignore the stronger class. So agnostic keeps, beside the best of each class, what
-// is the best of its place. It works within fs.
+// overlaps a kept one of its class by more than limit. A limit of 0 keeps all. Across classes nothing is dropped before
+// the recipe has ruled (see OnePerPlace): it may ignore the stronger class. So agnostic keeps, beside the best of each
+// class, what is the best of its place. It works within fs.
 func suppress(fs []found, limit float64, agnostic bool) []found {
 	if limit <= 0 {
 		return fs

@@ -7,15 +7,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Bounds of the masks of one sample. The strongest candidates get theirs; those beyond the bounds are candidates like any
-// other, without a mask: no evidence is lost, and no frame takes its worker for seconds.
+// Bounds of the masks of one sample. The strongest candidates get theirs; those beyond the bounds are candidates like
+// any other, without a mask: no evidence is lost, and no frame takes its worker for seconds.
 const (
 	maxMasks    = 300
 	maxMaskArea = 1 << 25 // px of the frame that their boxes cover together; the first has its mask whatever it covers
 )
 
-// prototypes are the maps that a candidate's coefficients are multiplied with: M of them, spread over the whole input. The zero
-// value has none.
+// prototypes are the maps that a candidate's coefficients are multiplied with: M of them, spread over the whole input.
+// The zero value has none.
 type prototypes struct{ tensor }
 
 // count returns the number of prototypes.
@@ -48,9 +48,9 @@ type tap struct {
 	part float32
 }
 
-// addMasks gives each of the list's candidates its mask: the pixels of its box whose coefficients and prototypes, multiplied,
-// added up and read between the prototypes' values as bilinear interpolation does, are 0 or more. That is where their sigmoid is
-// 0.5 or more. coefficients reads those of a row.
+// addMasks gives each of the list's candidates its mask: the pixels of its box whose coefficients and prototypes,
+// multiplied, added up and read between the prototypes' values as bilinear interpolation does, are 0 or more. That is
+// where their sigmoid is 0.5 or more. coefficients reads those of a row.
 func (l *list) addMasks(out []inspection.Candidate, p prototypes, coefficients func(row int, into []float32)) {
 	if p.count() == 0 {
 		return
@@ -118,8 +118,8 @@ func (a axis) tap(pixel int) tap {
 	return tap{low, float32(at - float64(low))}
 }
 
-// multiply fills logits with the coefficients times the prototypes, over a rectangle of their values. What of it lies beyond the
-// last row or column, as a map of one row or column needs, is 0, and counts for nothing there.
+// multiply fills logits with the coefficients times the prototypes, over a rectangle of their values. What of it lies
+// beyond the last row or column, as a map of one row or column needs, is 0, and counts for nothing there.
 func (s *maskScratch) multiply(p prototypes, x1, y1, x2, y2 int) {
 	h, w := int(p.shape[1]), int(p.shape[2])
 	width, inside := x2-x1, min(x2, w)-x1
@@ -136,7 +136,8 @@ func (s *maskScratch) multiply(p prototypes, x1, y1, x2, y2 int) {
 	}
 }
 
-// readLine says which pixels of a line of the frame belong. The line lies part of the way from row at of the logits to the next.
+// readLine says which pixels of a line of the frame belong. The line lies part of the way from row at of the logits to
+// the next.
 func (s *maskScratch) readLine(at int, part float32, width int, bits []bool) {
 	s.line = resized(s.line, width)
 	upper, lower := s.logits[at*width:(at+1)*width], s.logits[(at+1)*width:(at+2)*width]

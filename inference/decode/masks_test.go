@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// plainLogit is the value at a pixel's centre as bilinear interpolation is defined: each value of the map counts by how near it
-// lies on both axes, and beyond the outermost centres those count.
+// plainLogit is the value at a pixel's centre as bilinear interpolation is defined: each value of the map counts by how
+// near it lies on both axes, and beyond the outermost centres those count.
 func plainLogit(p prototypes, coefficients []float32, place inspection.Placement, x, y int) float64 {
 	h, w := int(p.shape[1]), int(p.shape[2])
 	at := func(pixel int, scale, offset, input float64, n int) float64 {
@@ -31,8 +31,8 @@ func plainLogit(p prototypes, coefficients []float32, place inspection.Placement
 	return sum
 }
 
-// TestMaskIsTheDefinition draws prototypes of any size, 1x1 among them, and a frame that lies anyhow in the input. Only a pixel
-// whose value is 0 to within the rounding may differ.
+// TestMaskIsTheDefinition draws prototypes of any size, 1x1 among them, and a frame that lies anyhow in the input. Only
+// a pixel whose value is 0 to within the rounding may differ.
 func TestMaskIsTheDefinition(t *testing.T) {
 	m := manifest(t, yolov5SegOutput, "{}", "a")
 	d := decoder(t, m)

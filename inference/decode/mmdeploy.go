@@ -5,8 +5,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// mmdeploy reads detectors that MMDeploy exported: each row holds a box in pixels of the input and its score, another output the
-// class. The number of rows may differ from run to run. What a row below the score floor holds besides is padding.
+// mmdeploy reads detectors that MMDeploy exported: each row holds a box in pixels of the input and its score, another
+// output the class. The number of rows may differ from run to run. What a row below the score floor holds besides is
+// padding.
 type mmdeploy struct{ base }
 
 var _ Decoder = (*mmdeploy)(nil)

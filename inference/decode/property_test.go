@@ -13,8 +13,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// layout is a way to write a sighting into the outputs of a decoder: at row of the sample, a class with its score and its box in
-// pixels of the input of 64x32.
+// layout is a way to write a sighting into the outputs of a decoder: at row of the sample, a class with its score and
+// its box in pixels of the input of 64x32.
 type layout struct {
 	output string  // the manifest's output
 	rows   int     // sightings that a sample has room for
@@ -236,7 +236,8 @@ func TestLetterboxIsUndone(t *testing.T) {
 	}
 }
 
-// TestBorderCannotSuppress: a stronger sighting in a letterbox's border lies outside the frame and must take nothing with it.
+// TestBorderCannotSuppress: a stronger sighting in a letterbox's border lies outside the frame and must take nothing
+// with it.
 func TestBorderCannotSuppress(t *testing.T) {
 	m := manifest(t, "{decoder: ssd, tensors: {scores: s, boxes: b}, box_unit: pixel}", "{iou: 0.3}", "a")
 	outs := blank(m, 1, 2)
@@ -249,8 +250,8 @@ func TestBorderCannotSuppress(t *testing.T) {
 	compare(t, got, []inspection.Candidate{{Class: "a", Score: 0.4, Box: box(0, 0, 10, 4)}}, 1e-6, 0)
 }
 
-// plainSuppress is suppression as its definition reads: again and again take the strongest that is left, and strike what
-// overlaps it.
+// plainSuppress is suppression as its definition reads: again and again take the strongest that is left, and strike
+// what overlaps it.
 func plainSuppress(fs []found, limit float64, agnostic bool) (kept []found) {
 	left := slices.Clone(fs)
 	for len(left) > 0 {
@@ -305,8 +306,8 @@ func TestSuppressIsTheDefinition(t *testing.T) {
 	})
 }
 
-// TestTiesAreDeterministic: equal scores in several classes and places come in one order, whatever happened before in the
-// lists that are used again.
+// TestTiesAreDeterministic: equal scores in several classes and places come in one order, whatever happened before in
+// the lists that are used again.
 func TestTiesAreDeterministic(t *testing.T) {
 	m := manifest(t, ssdOutput, "{}", "a", "b")
 	d := decoder(t, m)

@@ -16,8 +16,8 @@ type labeller struct {
 	regions []region // by their first cell, row by row
 }
 
-// find returns the regions of a map of w x h cells, of which class says what each is, negative for nothing, and value what
-// it counts; without values each counts 1. What it returns, and of, are good until the next find.
+// find returns the regions of a map of w x h cells, of which class says what each is, negative for nothing, and value
+// what it counts; without values each counts 1. What it returns, and of, are good until the next find.
 func (l *labeller) find(w, h int, class []int32, value []float32) []region {
 	l.join(w, h, class)
 	l.number, l.regions = l.number[:0], l.regions[:0]
@@ -53,8 +53,8 @@ func (r *region) add(x, y int, value float64) {
 	r.sum += value
 }
 
-// join gives every cell a provisional number and notes which of them are of one region. A cell's neighbours that were seen
-// before it are the one to its left and the three above.
+// join gives every cell a provisional number and notes which of them are of one region. A cell's neighbours that were
+// seen before it are the one to its left and the three above.
 func (l *labeller) join(w, h int, class []int32) {
 	l.of, l.parent = resized(l.of, w*h), l.parent[:0]
 	for i := range l.of {

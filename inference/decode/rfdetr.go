@@ -5,8 +5,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// rfdetr reads RF-DETR: a box about its centre in parts of the input, and a row of class scores before their activation. A row
-// may speak of several classes.
+// rfdetr reads RF-DETR: a box about its centre in parts of the input, and a row of class scores before their
+// activation. A row may speak of several classes.
 type rfdetr struct {
 	base
 	background int // class that means nothing; -1 where the graph has none

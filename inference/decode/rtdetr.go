@@ -5,8 +5,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// rtdetr reads RT-DETR as Ultralytics exports it: each row holds a box about its centre, in parts of the input, and a score per
-// class. A row may speak of several classes.
+// rtdetr reads RT-DETR as Ultralytics exports it: each row holds a box about its centre, in parts of the input, and a
+// score per class. A row may speak of several classes.
 type rtdetr struct{ base }
 
 var _ Decoder = (*rtdetr)(nil)

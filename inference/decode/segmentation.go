@@ -10,7 +10,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// segmentation reads which class each place of the picture is of. Regions of one class that hang together are candidates.
+// segmentation reads which class each place of the picture is of. Regions of one class that hang together are
+// candidates.
 type segmentation struct {
 	mapped
 	background int // class that means nothing; -1 where the graph has none
@@ -93,8 +94,8 @@ func (d *segmentation) find(s *scratch) (Answer, error) {
 	return Answer{Candidates: candidates, Parts: d.parts(s, regions, small)}, nil
 }
 
-// weaker returns the labels that reach region_at where another one is stronger. Where classes do not share one total both are
-// there, and a recipe may ignore the stronger one.
+// weaker returns the labels that reach region_at where another one is stronger. Where classes do not share one total
+// both are there, and a recipe may ignore the stronger one.
 func (d *segmentation) weaker(s *scratch, out tensor) (labels []int32) {
 	if d.names[models.RoleLabels] != "" || d.activation == models.ActivationSoftmax || d.regionAt == 0 {
 		return nil

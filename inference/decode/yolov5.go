@@ -5,8 +5,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// yolov5 reads YOLOv5, and YOLOX with its decoding step: each row holds a box in pixels of the input, the objectness, a score per
-// class, and mask coefficients where the graph has prototypes. A row may speak of several classes.
+// yolov5 reads YOLOv5, and YOLOX with its decoding step: each row holds a box in pixels of the input, the objectness, a
+// score per class, and mask coefficients where the graph has prototypes. A row may speak of several classes.
 type yolov5 struct{ base }
 
 var _ Decoder = (*yolov5)(nil)
@@ -37,8 +37,8 @@ func (d *yolov5) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 	return answer, nil
 }
 
-// addObject takes what a row says whose fifth number is the objectness and whose others from there on are class scores. at is
-// the row's place among the values of the output.
+// addObject takes what a row says whose fifth number is the objectness and whose others from there on are class scores.
+// at is the row's place among the values of the output.
 func (l *list) addObject(out tensor, row, at int, values []float32, box inspection.Box) error {
 	object, ok := score(values[4])
 	if !ok {

@@ -2,8 +2,9 @@ package decode
 
 import "github.com/assay-vision/assay/inspection"
 
-// yolov8 reads Ultralytics' YOLOv8, v9, 11, 12, and 26 without its own suppression: each column holds a box in pixels of the
-// input, a score per class, and mask coefficients where the graph has prototypes. A column may speak of several classes.
+// yolov8 reads Ultralytics' YOLOv8, v9, 11, 12, and 26 without its own suppression: each column holds a box in pixels
+// of the input, a score per class, and mask coefficients where the graph has prototypes. A column may speak of several
+// classes.
 type yolov8 struct{ base }
 
 var _ Decoder = (*yolov8)(nil)

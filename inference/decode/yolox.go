@@ -7,9 +7,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// yolox reads YOLOX's raw grid. Row a of the output belongs to one cell: the levels follow each other in the order of the
-// strides, each row by row. A row holds the centre's offset from the cell's corner and the logarithm of the size, both in
-// cells, the objectness, and a score per class. A cell may speak of several classes.
+// yolox reads YOLOX's raw grid. Row a of the output belongs to one cell: the levels follow each other in the order of
+// the strides, each row by row. A row holds the centre's offset from the cell's corner and the logarithm of the size,
+// both in cells, the objectness, and a score per class. A cell may speak of several classes.
 type yolox struct {
 	base
 	cells []cell

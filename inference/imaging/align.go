@@ -37,10 +37,10 @@ func (w *Worker) shrink(gray *Picture, dst *gocv.Mat) error {
 	return m.ConvertTo(dst, gocv.MatTypeCV32F)
 }
 
-// Align measures the shift of p against t, to about half a px. Two guesses, by phase correlation and no shift at all, are
-// each walked downhill in squared difference, one px at a time; the better end wins, refined by a parabola. ok is false
-// where there is nothing to measure: a picture without any contrast. t must have been made to align. An error wraps
-// inspection.ErrImage when the sizes differ.
+// Align measures the shift of p against t, to about half a px. Two guesses, by phase correlation and no shift at all,
+// are each walked downhill in squared difference, one px at a time; the better end wins, refined by a parabola. ok is
+// false where there is nothing to measure: a picture without any contrast. t must have been made to align. An error
+// wraps inspection.ErrImage when the sizes differ.
 func (w *Worker) Align(t *Template, p *Picture) (s Shift, ok bool, err error) {
 	if err := t.sameSize(p); err != nil {
 		return Shift{}, false, err

@@ -425,7 +425,8 @@ func TestDecodeAcceptsBytesAfterTheEnd(t *testing.T) {
 	}
 }
 
-// A file that lost its last scans and was closed by an end marker is a blurred picture to the decoder: small defects are gone.
+// A file that lost its last scans and was closed by an end marker is a blurred picture to the decoder: small defects
+// are gone.
 func TestDecodeRefusesAProgressiveJPEGWithoutItsLastScans(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
 	for name, data := range map[string][]byte{
@@ -492,8 +493,8 @@ func TestCheckScans(t *testing.T) {
 	}
 }
 
-// A flipped bit gives an error or a picture of the right size, and never a pixel of the picture before: two decodes into
-// memory marked differently must agree.
+// A flipped bit gives an error or a picture of the right size, and never a pixel of the picture before: two decodes
+// into memory marked differently must agree.
 func TestDecodeOfFlippedBitsLeaksNothing(t *testing.T) {
 	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -4,12 +4,12 @@ package imaging
 
 import "math"
 
-// leastContrast is the least contrast, in grey values, by which a difference is measured: on an even surface the lamp's drift and
-// noise are no other picture.
+// leastContrast is the least contrast, in grey values, by which a difference is measured: on an even surface the lamp's
+// drift and noise are no other picture.
 const leastContrast = 64
 
-// Contrast returns how many grey values lie between the dark and the bright parts of the template: the means of the two classes
-// that Otsu's threshold makes. A template of one grey value has 255, for whatever lies on it differs.
+// Contrast returns how many grey values lie between the dark and the bright parts of the template: the means of the two
+// classes that Otsu's threshold makes. A template of one grey value has 255, for whatever lies on it differs.
 func (t *Template) Contrast() float64 { return t.contrast }
 
 // Limits of Compare, chosen on DeepPCB's training boards: see models/pcb-pair/README.md.
@@ -28,7 +28,8 @@ func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 	if err := t.sameSize(p); err != nil {
 		return Match{}, err
 	}
-	flat := func(p *Picture) *Picture { return &Picture{buf: p.buf, w: p.w * p.c, h: p.h, c: 1} } // components count as pixels
+	// components count as pixels
+	flat := func(p *Picture) *Picture { return &Picture{buf: p.buf, w: p.w * p.c, h: p.h, c: 1} }
 	dx, dy := int(math.Round(shift.X)), int(math.Round(shift.Y))
 	d := shiftedDistance(flat(p), flat(&t.full), dx*p.c, dy, max(p.w*p.h/finePixels, 1))
 	if d < 0 { // they do not overlap

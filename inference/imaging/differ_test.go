@@ -12,7 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestDiffers: of a template whose left half is dark, the share that another picture differs by, and the grey values between.
+// TestDiffers: of a template whose left half is dark, the share that another picture differs by, and the grey values
+// between.
 func TestDiffers(t *testing.T) {
 	halves := func(left, right uint8, edge int) []byte {
 		m := image.NewGray(image.Rect(0, 0, 100, 80))

@@ -12,9 +12,9 @@ import (
 )
 
 // Fill writes one sample into dst, which has spec.SampleBytes() bytes and, for floats, their alignment. t, required
-// where spec needs a reference, is moved by shift, rounded to whole px, so that boxes stay in pixels of the frame. p must
-// have been decoded in spec's colour; RGB and BGR serve each other. Every byte of dst is written, or the call is an error; one that
-// wraps inspection.ErrImage when the sizes do not fit.
+// where spec needs a reference, is moved by shift, rounded to whole px, so that boxes stay in pixels of the frame. p
+// must have been decoded in spec's colour; RGB and BGR serve each other. Every byte of dst is written, or the call is
+// an error; one that wraps inspection.ErrImage when the sizes do not fit.
 func (w *Worker) Fill(dst []byte, spec Spec, p *Picture, t *Template, shift Shift) (inspection.Placement, error) {
 	if len(dst) != spec.SampleBytes() || p.c != spec.Colour.Components() {
 		return inspection.Placement{}, fmt.Errorf("fill sample: slot of %d bytes and %d channels, want %d and %d", len(dst), p.c, spec.SampleBytes(), spec.Colour.Components())

@@ -170,8 +170,8 @@ func TestFillLetterboxes(t *testing.T) {
 	}
 }
 
-// TestFillCuts: the shorter side comes to the input's, and the middle of the longer one is taken; sizes and offsets are what
-// torchvision's Resize(64) and CenterCrop(64) give.
+// TestFillCuts: the shorter side comes to the input's, and the middle of the longer one is taken; sizes and offsets are
+// what torchvision's Resize(64) and CenterCrop(64) give.
 func TestFillCuts(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
 	spec := Spec{Width: 64, Height: 64, Colour: Gray, Sources: []Source{FromFrame}, Resize: Crop, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
@@ -202,7 +202,8 @@ func TestFillCuts(t *testing.T) {
 			if c.h > c.w {
 				along = i / 64
 			}
-			if want := (float64(along+c.at)+0.5)/scale - 0.5; math.Abs(float64(v)-want) > 0.8 { // OpenCV cuts off more than it rounds; a pixel beside would be 1.6 off
+			// OpenCV cuts off more than it rounds; a pixel beside would be 1.6 off
+			if want := (float64(along+c.at)+0.5)/scale - 0.5; math.Abs(float64(v)-want) > 0.8 {
 				t.Fatalf("%d x %d, pixel (%d, %d): got %v, want %v", c.w, c.h, i%64, i/64, v, want)
 			}
 		}

@@ -12,7 +12,9 @@ import (
 
 // Limits bound what a picture may ask for, judged by its header before anything is decoded.
 type Limits struct {
-	MaxPixels int // width times height; 0 means the default. A progressive JPEG may have a quarter of it: it needs more memory for each pixel
+	// width times height; 0 means the default. A progressive JPEG may have a quarter of it: it needs more memory for
+	// each pixel
+	MaxPixels int
 	MaxBytes  int // encoded or raw bytes; 0 means the default
 }
 
@@ -39,8 +41,8 @@ type Header struct {
 	Orientation inspection.Orientation
 }
 
-// ReadHeader reads what im's bytes declare, without decoding, and holds it against limits and against the width and height
-// that im states. Errors wrap inspection.ErrImage or inspection.ErrImageTooLarge.
+// ReadHeader reads what im's bytes declare, without decoding, and holds it against limits and against the width and
+// height that im states. Errors wrap inspection.ErrImage or inspection.ErrImageTooLarge.
 func ReadHeader(im inspection.Image, limits Limits) (Header, error) {
 	limits = limits.orDefault()
 	data := im.Data.Bytes()

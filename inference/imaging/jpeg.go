@@ -66,11 +66,11 @@ func parseSOF(m byte, body []byte) (Header, error) {
 	return h, nil
 }
 
-// checkScans refuses a JPEG with more than maxScans scans, and one that ends before its scans have sent all, without decoding
-// one: it follows the markers and leaps over what lies between. The decoder takes what was never sent for zeros, and a picture
-// that lost its last scans for a whole one.
-// padding is the number of bytes that stand right before a marker as the data 0xFF does, which is written 0xFF00. Many USB
-// cameras write one too many where the data fill their last byte. The decoder may skip so many, and more of them are damage.
+// checkScans refuses a JPEG with more than maxScans scans, and one that ends before its scans have sent all, without
+// decoding one: it follows the markers and leaps over what lies between. The decoder takes what was never sent for
+// zeros, and a picture that lost its last scans for a whole one. padding is the number of bytes that stand right before
+// a marker as the data 0xFF does, which is written 0xFF00. Many USB cameras write one too many where the data fill
+// their last byte. The decoder may skip so many, and more of them are damage.
 func checkScans(data []byte) (padding int, err error) {
 	segments, progress := jpegSegments{data: data}, scanProgress{}
 	for scans := 0; ; {
@@ -91,7 +91,8 @@ func checkScans(data []byte) (padding int, err error) {
 	}
 }
 
-// scanProgress is how much of each component a JPEG's scans have sent. Scans that cannot be read are the decoder's to refuse.
+// scanProgress is how much of each component a JPEG's scans have sent. Scans that cannot be read are the decoder's to
+// refuse.
 type scanProgress struct {
 	progressive bool
 	components  []componentProgress
@@ -161,7 +162,8 @@ type jpegSegments struct {
 	after   int
 }
 
-// next returns the next marker and the bytes of its segment. After a start of scan it leaps over the entropy-coded data.
+// next returns the next marker and the bytes of its segment. After a start of scan it leaps over the entropy-coded
+// data.
 func (s *jpegSegments) next() (marker byte, body []byte, err error) {
 	if s.at == 0 {
 		if len(s.data) < 2 || s.data[0] != 0xFF || s.data[1] != markerSOI {

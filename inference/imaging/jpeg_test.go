@@ -19,8 +19,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The 13 files are one picture in 13 samplings of its colours, written by libjpeg-turbo. Cameras and programs write others than
-// the usual four, and whoever looks at the file sees it.
+// The 13 files are one picture in 13 samplings of its colours, written by libjpeg-turbo. Cameras and programs write
+// others than the usual four, and whoever looks at the file sees it.
 func TestDecodeTakesEveryChromaSampling(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
 	files, err := filepath.Glob("testdata/sampling/*.jpg")

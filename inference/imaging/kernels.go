@@ -150,7 +150,8 @@ func shiftedDistance(frame, reference *Picture, dx, dy, step int) float64 {
 	return float64(C.shifted_distance(cBytes(frame.buf), cBytes(reference.buf), C.int(frame.w), C.int(frame.h), C.int(dx), C.int(dy), C.int(step)))
 }
 
-// addBlockMoments is block_moments for n blocks from x, y of the frame, which is shifted by dx, dy against the reference.
+// addBlockMoments is block_moments for n blocks from x, y of the frame, which is shifted by dx, dy against the
+// reference.
 func addBlockMoments(sums *[3][5]float64, frame, reference *Picture, x, y, dx, dy, n int) {
 	w, c := frame.w, frame.c
 	p, q := frame.buf[(y*w+x)*c:], reference.buf[((y-dy)*w+x-dx)*c:]

@@ -18,9 +18,9 @@ const (
 )
 
 // Measure returns the facts of a decoded picture: the size of its frame, and mean, contrast and sharpness of its grey
-// form. Those of a picture of more than 2^20 px are estimates over rows that hold about 2^18 px, each with both neighbours
-// for the Laplacian: one row of each of as many strips of equal height. So the facts of a frame of 20 Mpx cost no more than
-// those of a frame of 1.
+// form. Those of a picture of more than 2^20 px are estimates over rows that hold about 2^18 px, each with both
+// neighbours for the Laplacian: one row of each of as many strips of equal height. So the facts of a frame of 20 Mpx
+// cost no more than those of a frame of 1.
 func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
 	if len(p.buf) == 0 {
 		return inspection.ImageFacts{}, fmt.Errorf("measure picture: %w: it is empty", inspection.ErrImage)

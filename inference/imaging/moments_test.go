@@ -179,8 +179,8 @@ func TestMeasuredRows(t *testing.T) {
 	}
 }
 
-// The facts of a large picture are estimates. They are near, also where the picture has a period that divides the distance
-// of the rows.
+// The facts of a large picture are estimates. They are near, also where the picture has a period that divides the
+// distance of the rows.
 func TestMeasureEstimatesLargePictures(t *testing.T) {
 	w, rng := newTestWorker(t), rand.New(rand.NewPCG(9, 10))
 	for _, c := range []int{1, 3} {
@@ -279,8 +279,8 @@ func TestResetNeverGivesOutWhatWasLent(t *testing.T) {
 	}
 }
 
-// plainRaw is how raw pixels would be decoded without kernels of our own: packed, and converted as a whole by OpenCV. In colour it
-// gives BGR.
+// plainRaw is how raw pixels would be decoded without kernels of our own: packed, and converted as a whole by OpenCV.
+// In colour it gives BGR.
 func plainRaw(t *testing.T, im inspection.Image, colour Colour) *Picture {
 	t.Helper()
 	data, packed, out := im.Data.Bytes(), newTestPicture(t), newTestPicture(t)

@@ -14,8 +14,8 @@ import (
 )
 
 // Picture is 8-bit pixels: rows without gaps, one byte a pixel (grey) or three (BGR or RGB, as it knows). They lie in C
-// memory that grows as needed and is reused, or in the bytes that a frame lent to Borrow, where nobody writes. It belongs
-// to one goroutine at a time.
+// memory that grows as needed and is reused, or in the bytes that a frame lent to Borrow, where nobody writes. It
+// belongs to one goroutine at a time.
 type Picture struct {
 	buf     []byte // len is w*h*c: the beginning of own, or what was lent
 	own     []byte // the C memory
@@ -39,7 +39,8 @@ func (p *Picture) Height() int { return p.h }
 // Channels returns 1 for grey and 3 for colour.
 func (p *Picture) Channels() int { return p.c }
 
-// Padded reports whether the picture came from a JPEG with bytes too many before its markers, as many USB cameras write them.
+// Padded reports whether the picture came from a JPEG with bytes too many before its markers, as many USB cameras write
+// them.
 func (p *Picture) Padded() bool { return p.padded }
 
 // Bytes returns the pixels, to be read only. They live in the picture until its next use.
@@ -58,12 +59,12 @@ func (p *Picture) Close() {
 	}
 }
 
-// shrinkAbove is the size in bytes from which memory that is mostly unused is given back, so that one huge frame does not
-// hold its memory for ever.
+// shrinkAbove is the size in bytes from which memory that is mostly unused is given back, so that one huge frame does
+// not hold its memory for ever.
 const shrinkAbove = 32 << 20
 
-// reset gives the picture a new size, in memory of its own. What its pixels hold then is undefined: the caller writes all
-// of them or calls Forget.
+// reset gives the picture a new size, in memory of its own. What its pixels hold then is undefined: the caller writes
+// all of them or calls Forget.
 func (p *Picture) reset(w, h, c int) error {
 	n := w * h * c
 	if len(p.own) < n || len(p.own) > shrinkAbove && len(p.own) > 4*n {
@@ -92,8 +93,9 @@ func (p *Picture) mat() (gocv.Mat, error) {
 	return gocv.NewMatFromBytes(p.h, p.w, t, p.buf)
 }
 
-// from runs an OpenCV function from src into p, which has its final size already, and makes sure that the function wrote
-// there and not into memory of its own. The matrix holds src's address beyond one call into C, so what was lent is pinned.
+// from runs an OpenCV function from src into p, which has its final size already, and makes sure that the function
+// wrote there and not into memory of its own. The matrix holds src's address beyond one call into C, so what was lent
+// is pinned.
 func (p *Picture) from(src *Picture, op func(src gocv.Mat, dst *gocv.Mat) error) error {
 	var pin runtime.Pinner
 	pin.Pin(unsafe.SliceData(src.buf))

@@ -29,8 +29,9 @@ func bayer(p inspection.PixelFormat) (gray, bgr gocv.ColorConversionCode, ok boo
 	}
 }
 
-// decodeRaw brings raw pixels into dst in one pass; only a Bayer pattern, which OpenCV reads, is packed first where there are
-// gaps between its rows. im is valid: its bytes are enough. lent: dst may read the frame's bytes where they need no change.
+// decodeRaw brings raw pixels into dst in one pass; only a Bayer pattern, which OpenCV reads, is packed first where
+// there are gaps between its rows. im is valid: its bytes are enough. lent: dst may read the frame's bytes where they
+// need no change.
 func (w *Worker) decodeRaw(im inspection.Image, colour Colour, lent bool, dst *Picture) error {
 	if gray, bgr, ok := bayer(im.PixelFormat); ok {
 		return w.decodeBayer(im, colour, gray, bgr, dst)
@@ -77,8 +78,8 @@ func (w *Worker) decodeBayer(im inspection.Image, colour Colour, gray, bgr gocv.
 	return nil
 }
 
-// pack makes dst im's rows without the gaps between them. Where there are none and im may be lent, dst reads it where it
-// lies.
+// pack makes dst im's rows without the gaps between them. Where there are none and im may be lent, dst reads it where
+// it lies.
 func pack(im inspection.Image, lent bool, dst *Picture) error {
 	bpp := im.PixelFormat.BytesPerPixel()
 	row, data := im.Width*bpp, im.Data.Bytes()

@@ -227,8 +227,8 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 	}
 }
 
-// Damage that the full decode of a colour picture refuses is refused at every scale, and the other way round; and no pixel
-// is left over from the picture before.
+// Damage that the full decode of a colour picture refuses is refused at every scale, and the other way round; and no
+// pixel is left over from the picture before.
 func TestScaledDecodeIsAsStrict(t *testing.T) {
 	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
 	rng := rand.New(rand.NewPCG(21, 22))

@@ -13,9 +13,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Show decodes im for people: grey or BGR as the camera saw it. What Decode refuses is shown as far as it can be read, for
-// somebody must see why nobody judged it: a JPEG that was cut short, or 16 bits a sample, spread from black to white.
-// Errors are those of Decode.
+// Show decodes im for people: grey or BGR as the camera saw it. What Decode refuses is shown as far as it can be read,
+// for somebody must see why nobody judged it: a JPEG that was cut short, or 16 bits a sample, spread from black to
+// white. Errors are those of Decode.
 func (w *Worker) Show(im inspection.Image, dst *Picture) error {
 	colour := Gray
 	h, err := ReadHeader(im, w.limits)
@@ -67,8 +67,8 @@ func (p *Picture) salvage(data []byte, limits Limits) error {
 	return nil
 }
 
-// JPEG returns a part of p, which Show decoded, as a JPEG for people. It is made smaller where it is larger than size, and never
-// larger. ErrInvalid where the part does not lie in p.
+// JPEG returns a part of p, which Show decoded, as a JPEG for people. It is made smaller where it is larger than size,
+// and never larger. ErrInvalid where the part does not lie in p.
 func (w *Worker) JPEG(p *Picture, part image.Rectangle, size image.Point) ([]byte, error) {
 	if part.Empty() || !part.In(image.Rect(0, 0, p.w, p.h)) || min(size.X, size.Y) < 1 {
 		return nil, fmt.Errorf("%w: part %v at %v px of a picture of %d x %d px", inspection.ErrInvalid, part, size, p.w, p.h)

@@ -52,26 +52,32 @@ type Filter uint8
 
 // The filters. Where a picture grows they are all the same but for rounding.
 const (
-	Antialias Filter = iota // every pixel counts by its distance: a triangle as wide as the picture shrinks, as of Pillow and torchvision
-	Linear                  // the two nearest on each axis, as of OpenCV: what lies between them is not seen where a picture shrinks by more than 2
-	Area                    // the mean of those that an output pixel covers
+	// every pixel counts by its distance: a triangle as wide as the picture shrinks, as of Pillow and torchvision
+	Antialias Filter = iota
+	// the two nearest on each axis, as of OpenCV: what lies between them is not seen where a picture shrinks by more
+	// than 2
+	Linear
+	Area // the mean of those that an output pixel covers
 )
 
 // Spec says how a picture becomes one sample of a model's input. A pixel value v (0..255, after the resize) becomes
-// (v*Scale - Mean[c]) / Std[c] for its component c; for each source, for each component of Colour is the order of channels.
+// (v*Scale - Mean[c]) / Std[c] for its component c; for each source, for each component of Colour is the order of
+// channels.
 type Spec struct {
 	Width, Height int // px
 	Colour        Colour
 	Sources       []Source
 	ChannelsLast  bool // NHWC instead of NCHW
 	Uint8         bool // the tensor holds bytes as they are; Scale, Mean and Std must change nothing
-	Scaled        bool // a JPEG may be decoded at a smaller scale, as long as that is not below what it is resized to; without effect beside a template
-	Resize        Resize
-	Filter        Filter
-	Center        bool    // a letterboxed picture lies in the middle instead of top left
-	Pad           float64 // pixel value of a letterbox's border, 0..255, rounded
-	Scale         float64
-	Mean, Std     []float64 // one for each component of Colour
+	// a JPEG may be decoded at a smaller scale, as long as that is not below what it is resized to; without effect
+	// beside a template
+	Scaled    bool
+	Resize    Resize
+	Filter    Filter
+	Center    bool    // a letterboxed picture lies in the middle instead of top left
+	Pad       float64 // pixel value of a letterbox's border, 0..255, rounded
+	Scale     float64
+	Mean, Std []float64 // one for each component of Colour
 }
 
 // Validate names the first field that breaks a rule; the error wraps inspection.ErrInvalid.
@@ -134,8 +140,8 @@ func (s Spec) affine(c int) (a, b float32) {
 	return float32(s.Scale / s.Std[c]), float32(-s.Mean[c] / s.Std[c])
 }
 
-// Skips returns how many px of a picture of w x h px become one px of the input, on the axis that shrinks more, where the filter
-// leaves some of them out; 0 where every pixel counts.
+// Skips returns how many px of a picture of w x h px become one px of the input, on the axis that shrinks more, where
+// the filter leaves some of them out; 0 where every pixel counts.
 func (s Spec) Skips(w, h int) float64 {
 	if s.Filter != Linear || s.Resize == ResizeNone || w < 1 || h < 1 {
 		return 0
@@ -147,12 +153,12 @@ func (s Spec) Skips(w, h int) float64 {
 	return 0
 }
 
-// mostCut is how many times as long as the input a picture that is cut may be once its shorter side fits: it is resized whole, and
-// one of 65535 x 1 px would fill the memory.
+// mostCut is how many times as long as the input a picture that is cut may be once its shorter side fits: it is resized
+// whole, and one of 65535 x 1 px would fill the memory.
 const mostCut = 16
 
-// Place says where a picture of w x h px lies in the input. The error wraps inspection.ErrImage: ResizeNone and another size, or
-// Crop of which next to nothing would be left.
+// Place says where a picture of w x h px lies in the input. The error wraps inspection.ErrImage: ResizeNone and another
+// size, or Crop of which next to nothing would be left.
 func (s Spec) Place(w, h int) (inspection.Placement, error) {
 	p := inspection.Placement{ScaleX: 1, ScaleY: 1, Width: w, Height: h}
 	switch s.Resize {
@@ -179,9 +185,10 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 	return p, nil
 }
 
-// scaleFor returns by how much smaller than its w x h px, 1, 2, 4 or 8 times, a JPEG may be decoded for inputs of specs: all
-// allow it and none is compared with a template, which is decoded in full, both sides remain at least what they are then resized to, and both are divided without a rest, so that
-// the smaller picture shows the frame from edge to edge, no more and no less.
+// scaleFor returns by how much smaller than its w x h px, 1, 2, 4 or 8 times, a JPEG may be decoded for inputs of
+// specs: all allow it and none is compared with a template, which is decoded in full, both sides remain at least what
+// they are then resized to, and both are divided without a rest, so that the smaller picture shows the frame from edge
+// to edge, no more and no less.
 func scaleFor(specs []Spec, w, h int) int {
 	for scale := 8; scale > 1; scale /= 2 {
 		enough := len(specs) > 0 && w%scale == 0 && h%scale == 0
@@ -201,7 +208,8 @@ func (s Spec) inner(w, h int) (int, int) {
 	switch s.Resize {
 	case Letterbox:
 	case Crop:
-		// As torchvision's Resize: whole numbers, for a ratio in floats is a pixel short where the division has no rest.
+		// As torchvision's Resize: whole numbers, for a ratio in floats is a pixel short where the division has no
+		// rest.
 		if s.Width*h > s.Height*w {
 			return s.Width, s.Width * h / w
 		}

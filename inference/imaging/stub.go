@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// This file stands in where the program was built without OpenCV and libjpeg-turbo: NewWorker fails, so that nothing else
-// here is ever reached.
+// This file stands in where the program was built without OpenCV and libjpeg-turbo: NewWorker fails, so that nothing
+// else here is ever reached.
 
 var errMissing = fmt.Errorf("%w: built without OpenCV and libjpeg-turbo: run `make setup && make build`, or build with -tags gocv_specific_modules", inspection.ErrUnavailable)
 

@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Template is a decoded defect-free picture, ready to be compared with frames: prepared at the input's size, and small in
-// floats for alignment. It is read-only and may be shared by workers.
+// Template is a decoded defect-free picture, ready to be compared with frames: prepared at the input's size, and small
+// in floats for alignment. It is read-only and may be shared by workers.
 type Template struct {
 	key    string
 	full   Picture
@@ -31,8 +31,8 @@ func (w *Worker) NewTemplate(t inspection.Template, spec Spec, aligns bool) (*Te
 	return w.newTemplate(t, spec, aligns, image.Point{})
 }
 
-// NewTiledTemplate is NewTemplate for pictures that are cut into tiles of a size in px where they are larger: a template that is
-// larger serves FillTile, any other Fill.
+// NewTiledTemplate is NewTemplate for pictures that are cut into tiles of a size in px where they are larger: a
+// template that is larger serves FillTile, any other Fill.
 func (w *Worker) NewTiledTemplate(t inspection.Template, spec Spec, aligns bool, tile image.Point) (*Template, error) {
 	return w.newTemplate(t, spec, aligns, tile)
 }
@@ -95,8 +95,8 @@ func (t *Template) Close() {
 	}
 }
 
-// sameSize refuses a frame that cannot be laid over the template pixel by pixel. One that was decoded smaller cannot: it was
-// brought to its size by another filter.
+// sameSize refuses a frame that cannot be laid over the template pixel by pixel. One that was decoded smaller cannot:
+// it was brought to its size by another filter.
 func (t *Template) sameSize(p *Picture) error {
 	if p.w != t.full.w || p.h != t.full.h {
 		return fmt.Errorf("%w: picture is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, region), or make the template anew", inspection.ErrImage, p.w, p.h, t.key, t.full.w, t.full.h)

@@ -10,10 +10,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// FillTile is Fill for the part of p that tile names, in px of the frame: what is written is what Fill would write for a
-// picture that was cut out there, and its template cut out at the same place after it was moved by shift. The placement is in
-// pixels of the tile. p must have been decoded in full; it is only read, so that workers may fill from it at the same time.
-// Errors wrap inspection.ErrImage where sizes do not fit, and ErrInvalid where the tile is none of p.
+// FillTile is Fill for the part of p that tile names, in px of the frame: what is written is what Fill would write for
+// a picture that was cut out there, and its template cut out at the same place after it was moved by shift. The
+// placement is in pixels of the tile. p must have been decoded in full; it is only read, so that workers may fill from
+// it at the same time. Errors wrap inspection.ErrImage where sizes do not fit, and ErrInvalid where the tile is none of
+// p.
 func (w *Worker) FillTile(dst []byte, spec Spec, p *Picture, tile image.Rectangle, t *Template, shift Shift) (inspection.Placement, error) {
 	if p.w != p.frameW || p.h != p.frameH || tile.Empty() || !tile.In(image.Rect(0, 0, p.w, p.h)) {
 		return inspection.Placement{}, fmt.Errorf("%w: tile %v of a frame of %d x %d px that was decoded as %d x %d", inspection.ErrInvalid, tile, p.frameW, p.frameH, p.w, p.h)

@@ -29,7 +29,8 @@ func plainCut(t *testing.T, p *Picture, from image.Point, w, h int) *Picture {
 	return out
 }
 
-// A tile is filled as a picture is that was cut out there, whatever the input looks like and however far the template moves.
+// A tile is filled as a picture is that was cut out there, whatever the input looks like and however far the template
+// moves.
 func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	w := newTestWorker(t)

@@ -77,15 +77,15 @@ import (
 	"unsafe"
 )
 
-// triangle resizes with the filter that Pillow calls BILINEAR and torchvision bilinear with antialias. OpenCV has none like it.
-// It keeps the weights of the sizes that it has seen last, and memory to write over.
+// triangle resizes with the filter that Pillow calls BILINEAR and torchvision bilinear with antialias. OpenCV has none
+// like it. It keeps the weights of the sizes that it has seen last, and memory to write over.
 type triangle struct {
 	known       map[[2]int]*weights
 	row, planes []int16
 }
 
-// weights say of which pixels of an axis each new one is made: `taps` of them from first on, with weights that add up to
-// 1 << bits. Those beyond the axis' end are 0.
+// weights say of which pixels of an axis each new one is made: `taps` of them from first on, with weights that add up
+// to 1 << bits. Those beyond the axis' end are 0.
 type weights struct {
 	first []int32
 	w     []int16
@@ -109,13 +109,14 @@ func (t *triangle) weights(from, to int) *weights {
 	return w
 }
 
-// triangleWeights makes the weights as Pillow does (precompute_coeffs in its Resample.c), in whole numbers, so that every
-// processor gives the same picture.
+// triangleWeights makes the weights as Pillow does (precompute_coeffs in its Resample.c), in whole numbers, so that
+// every processor gives the same picture.
 func triangleWeights(from, to int) *weights {
 	scale := float64(from) / float64(to)
 	width := max(scale, 1) // half of the triangle's base
 	out := &weights{first: make([]int32, to), taps: (int(math.Ceil(width))*2 + 1 + 7) / 8 * 8, bits: 14}
-	for out.bits < 16 && width >= float64(int(2)<<(out.bits-14)) { // no weight is above 1/width, and each must fit 16 bits
+	// no weight is above 1/width, and each must fit 16 bits
+	for out.bits < 16 && width >= float64(int(2)<<(out.bits-14)) {
 		out.bits++
 	}
 	out.w = make([]int16, to*out.taps)

@@ -35,17 +35,18 @@ func (w *Worker) Close() {
 	}
 }
 
-// Decode writes im's pixels into dst: as grey (Gray), as BGR (BGR), or as whichever of RGB and BGR is less work (RGB), which
-// dst then knows. Grey and colour pictures become either. Nothing is decoded in doubt: a truncated or damaged picture,
-// one with another size than the frame states, or one beyond the limits is an error that wraps inspection.ErrImage (or
-// ErrImageTooLarge), and dst is then empty. dst stands upright as the picture's orientation tag says. Bytes after the picture's end mark are ignored.
+// Decode writes im's pixels into dst: as grey (Gray), as BGR (BGR), or as whichever of RGB and BGR is less work (RGB),
+// which dst then knows. Grey and colour pictures become either. Nothing is decoded in doubt: a truncated or damaged
+// picture, one with another size than the frame states, or one beyond the limits is an error that wraps
+// inspection.ErrImage (or ErrImageTooLarge), and dst is then empty. dst stands upright as the picture's orientation tag
+// says. Bytes after the picture's end mark are ignored.
 func (w *Worker) Decode(im inspection.Image, colour Colour, dst *Picture) error {
 	return w.decode(im, colour, nil, false, dst)
 }
 
-// DecodeFor is Decode for the inputs of specs, with no more work than they need. A JPEG is decoded at a smaller scale where
-// they allow it (Spec.Scaled) and whole does not forbid it. Raw pixels that lie as they are wanted are not copied: dst
-// then reads im's own bytes, so the caller holds a reference to im.Data until it has called dst.Forget.
+// DecodeFor is Decode for the inputs of specs, with no more work than they need. A JPEG is decoded at a smaller scale
+// where they allow it (Spec.Scaled) and whole does not forbid it. Raw pixels that lie as they are wanted are not
+// copied: dst then reads im's own bytes, so the caller holds a reference to im.Data until it has called dst.Forget.
 func (w *Worker) DecodeFor(im inspection.Image, specs []Spec, whole bool, dst *Picture) error {
 	if len(specs) == 0 {
 		return fmt.Errorf("%w: decode for no input", inspection.ErrInvalid)
@@ -126,8 +127,8 @@ func decodePNG(data []byte, dst *Picture) error {
 	return nil
 }
 
-// decodePNGAsGray decodes a colour PNG and makes it grey as raw pixels are. libpng would do so in linear light where the file
-// states its gamma, and the same pixels would be another picture.
+// decodePNGAsGray decodes a colour PNG and makes it grey as raw pixels are. libpng would do so in linear light where
+// the file states its gamma, and the same pixels would be another picture.
 func decodePNGAsGray(data []byte, dst *Picture) error {
 	colours := NewPicture()
 	defer colours.Close()

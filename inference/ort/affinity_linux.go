@@ -8,13 +8,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// places keeps the threads of a run by all apart: its caller on the first processor, the others on one each. Left alone, the kernel
-// wakes the second thread on the first one's processor, to which what they share is near, and leaves it there until its next
-// balancing: a run of 5 ms takes 12 (measured, 2 cores, 20 runs a second).
+// places keeps the threads of a run by all apart: its caller on the first processor, the others on one each. Left
+// alone, the kernel wakes the second thread on the first one's processor, to which what they share is near, and leaves
+// it there until its next balancing: a run of 5 ms takes 12 (measured, 2 cores, 20 runs a second).
 type places struct{ all, first unix.CPUSet }
 
-// placesFor returns the places of so many threads, or nil where the process may not use just as many processors: which ones are
-// free is then for the kernel to say.
+// placesFor returns the places of so many threads, or nil where the process may not use just as many processors: which
+// ones are free is then for the kernel to say.
 func placesFor(threads int) *places {
 	var p places
 	if err := unix.SchedGetaffinity(0, &p.all); err != nil || threads < 2 || p.all.Count() != threads {
@@ -39,8 +39,8 @@ func (p *places) others() string {
 	return strings.Join(names, ";")
 }
 
-// take brings the calling goroutine to the caller's place, until back. Where the kernel does not let it, the run is slower and
-// nothing else.
+// take brings the calling goroutine to the caller's place, until back. Where the kernel does not let it, the run is
+// slower and nothing else.
 func (p *places) take() (back func()) {
 	if p == nil {
 		return func() {}

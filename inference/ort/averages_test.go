@@ -11,13 +11,15 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// replaced is an average that models/training/band_pools.py made a product with band matrices, as the file's metadata name it.
+// replaced is an average that models/training/band_pools.py made a product with band matrices, as the file's metadata
+// name it.
 type replaced struct {
 	Input, Output string
 	Window        []int // height and width
 }
 
-// plain puts an AveragePool beside each product, on the same input, and makes both outputs of the graph: first all products, then all averages.
+// plain puts an AveragePool beside each product, on the same input, and makes both outputs of the graph: first all
+// products, then all averages.
 func plain(t *testing.T, graph []byte, m *onnx.Model, all []replaced) (both []byte, names []string) {
 	t.Helper()
 	x := onnx.Extension{Inputs: m.Inputs}
@@ -41,8 +43,8 @@ func plain(t *testing.T, graph []byte, m *onnx.Model, all []replaced) (both []by
 	return both, names
 }
 
-// TestProductsThatShipAreTheAveragesThatTheyReplace holds every model whose wide averages are computed as products against ONNX Runtime's own
-// AveragePool, of a batch of two pictures that differ.
+// TestProductsThatShipAreTheAveragesThatTheyReplace holds every model whose wide averages are computed as products
+// against ONNX Runtime's own AveragePool, of a batch of two pictures that differ.
 func TestProductsThatShipAreTheAveragesThatTheyReplace(t *testing.T) {
 	newRuntime(t, Config{})
 	repo, err := models.Open(models.Shipped())

@@ -10,9 +10,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// tryBatch finds out whether the graph takes batches, where the manifest asks for any: what a graph declares of its outputs need
-// not be so. One that does not is prepared for single samples, which then run side by side, and Fallbacks says why. The error
-// is that of a warm-up that did not get its turn.
+// tryBatch finds out whether the graph takes batches, where the manifest asks for any: what a graph declares of its
+// outputs need not be so. One that does not is prepared for single samples, which then run side by side, and Fallbacks
+// says why. The error is that of a warm-up that did not get its turn.
 func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inference.Opening) error {
 	if s.sizes[len(s.sizes)-1] == 1 {
 		return nil
@@ -39,8 +39,8 @@ func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inferen
 	return nil
 }
 
-// fixedBatch returns the batch that the graph declares for an input, and the input; 0 where all leave it open. An input of a
-// picture without a batch axis takes one.
+// fixedBatch returns the batch that the graph declares for an input, and the input; 0 where all leave it open. An input
+// of a picture without a batch axis takes one.
 func fixedBatch(m models.Manifest, info models.GraphInfo) (input string, n int64) {
 	for _, t := range info.Inputs {
 		constant := isConstant(m, t.Name)
@@ -64,7 +64,8 @@ func isConstant(m models.Manifest, input string) bool {
 	return false
 }
 
-// runTwo runs a batch of 2 and returns why the graph takes none, or "". Both samples are the same picture, which is then run alone.
+// runTwo runs a batch of 2 and returns why the graph takes none, or "". Both samples are the same picture, which is
+// then run alone.
 func (s *Session) runTwo(ctx context.Context, o inference.Opening) (reason string, err error) {
 	two, err := newTensors(s, 2, nil)
 	if err != nil {

@@ -22,8 +22,9 @@ func (g loadedGraph) asFloats(output string) string {
 	return output
 }
 
-// castOutputs adds a Cast to float32 behind each of the outputs that the manifest names and that is of another type. Whole numbers
-// are then exact below 2^24. The runtime itself is asked because its binding hands out half-precision outputs damaged.
+// castOutputs adds a Cast to float32 behind each of the outputs that the manifest names and that is of another type.
+// Whole numbers are then exact below 2^24. The runtime itself is asked because its binding hands out half-precision
+// outputs damaged.
 func castOutputs(graph []byte, info models.GraphInfo, m models.Manifest) loadedGraph {
 	g := loadedGraph{bytes: graph, info: info, casts: map[string]string{}}
 	var more []byte

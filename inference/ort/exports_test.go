@@ -18,7 +18,8 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// export is a model with a graph of testdata, for pictures of width x height, and with these further lines of its manifest.
+// export is a model with a graph of testdata, for pictures of width x height, and with these further lines of its
+// manifest.
 func export(t testing.TB, graph, input string, width, height int, lines ...string) *models.Model {
 	t.Helper()
 	b, err := os.ReadFile("testdata/" + graph + ".onnx")
@@ -52,8 +53,8 @@ func run(t *testing.T, b inference.Batch, samples ...[]float32) []decode.Output 
 
 const foundOutput = "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel, label_offset: 1}"
 
-// TestRowsThatVary: one session, whose graph finds another number of things in each picture: 16 when it is warmed, none in some. It has no batch
-// axis at all, so what batch_sizes asks for beyond 1 cannot be had.
+// TestRowsThatVary: one session, whose graph finds another number of things in each picture: 16 when it is warmed, none
+// in some. It has no batch axis at all, so what batch_sizes asks for beyond 1 cannot be had.
 func TestRowsThatVary(t *testing.T) {
 	m := export(t, "found", "image", 4, 4, foundOutput, "batch_sizes: [1, 2]")
 	d, err := decode.New(m.Manifest)
@@ -95,8 +96,8 @@ func TestAnOutputWithoutAxesIsRefused(t *testing.T) {
 	}
 }
 
-// TestAnOutputThatLosesItsAxes: as soon as there is one row only, as in a graph that squeezes whatever is 1 long. That frame fails, and
-// nothing of its run stays behind.
+// TestAnOutputThatLosesItsAxes: as soon as there is one row only, as in a graph that squeezes whatever is 1 long. That
+// frame fails, and nothing of its run stays behind.
 func TestAnOutputThatLosesItsAxes(t *testing.T) {
 	m := export(t, "found-squeezed", "image", 4, 4, foundOutput)
 	s := open(t, newRuntime(t, Config{}), m)
@@ -124,7 +125,8 @@ func TestAnOutputThatLosesItsAxes(t *testing.T) {
 // TestOutputsOfEveryType: each becomes float32, whole numbers exact below 2^24.
 func TestOutputsOfEveryType(t *testing.T) {
 	for graph, samples := range map[string][][]float32{
-		"types":       {{0.333251953125, 1<<24 - 1, 7, -2}, {0.5, -3, 1 << 20, 65536}}, // 0.333251953125 has half precision
+		// 0.333251953125 has half precision
+		"types":       {{0.333251953125, 1<<24 - 1, 7, -2}, {0.5, -3, 1 << 20, 65536}},
 		"small-types": {{0.3, 255, 1, -2}, {0.5, 0, 0, 0.25}},
 	} {
 		m := export(t, graph, "x", 2, 2, "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels, count: count}}", "batch_sizes: [1, 2]")
@@ -238,7 +240,8 @@ func TestNoBatchIsNoBatchOfTwo(t *testing.T) {
 	}
 }
 
-// TestUnlike: rows that were found may come in another order, and in another number, alone; any other output is compared number by number.
+// TestUnlike: rows that were found may come in another order, and in another number, alone; any other output is
+// compared number by number.
 func TestUnlike(t *testing.T) {
 	rows := &Session{manifest: export(t, "found", "image", 4, 4, foundOutput).Manifest, outputs: []string{"boxes", "labels", "scores"}}
 	found := func(n int, boxes, labels, scores []float32) []decode.Output {
@@ -295,7 +298,8 @@ func TestDiffer(t *testing.T) {
 	}
 }
 
-// TestTheModelThatShipsTakesBatches, as float32 and as int8: the trial's noise is no picture, and its kernels no reference.
+// TestTheModelThatShipsTakesBatches, as float32 and as int8: the trial's noise is no picture, and its kernels no
+// reference.
 func TestTheModelThatShipsTakesBatches(t *testing.T) {
 	for _, variant := range shipped(t).Manifest.VariantNames() {
 		s, err := newRuntime(t, Config{}).Open(t.Context(), shipped(t), inference.Opening{Variant: variant})
@@ -339,7 +343,8 @@ func TestATrialWithoutATurn(t *testing.T) {
 	}
 }
 
-// TestConstantInputs: values for each sample, values for all, and an input that has a value of its own and is left alone.
+// TestConstantInputs: values for each sample, values for all, and an input that has a value of its own and is left
+// alone.
 func TestConstantInputs(t *testing.T) {
 	m := export(t, "sizes", "images", 2, 2, "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel}",
 		"constants: [{name: more, type: float32, values: [0.25]}, {name: orig_target_sizes, type: int64, values: [640, 480]}]", "batch_sizes: [1, 3]")
@@ -370,7 +375,8 @@ func TestEncodeConstants(t *testing.T) {
 		models.Int32: "0100000000000000", models.Uint8: "0100", models.Bool: "0100",
 	} {
 		_, b, err := encode(models.Constant{Type: kind, Values: []float64{1, 0}})
-		if got := fmt.Sprintf("%x", b); err != nil || got != want { // on a little-endian machine, as all are that we build for
+		// on a little-endian machine, as all are that we build for
+		if got := fmt.Sprintf("%x", b); err != nil || got != want {
 			t.Errorf("%s: got %s, %v, want %s", kind, got, err, want)
 		}
 	}

@@ -28,11 +28,12 @@ func TestProductsOfEightBitsAreAddedExactly(t *testing.T) {
 	}
 }
 
-// How far a quantised graph may be from the same integers multiplied and added one by one: now and then a half is rounded the other way.
+// How far a quantised graph may be from the same integers multiplied and added one by one: now and then a half is
+// rounded the other way.
 var roundings = map[string]float64{"scores": 0.01, "boxes": 2} // boxes in px
 
-// TestTheQuantisedGraphsThatShipAreExact, also with the kernels that are exact for weights of 7 bits alone, which are the fast ones
-// without VNNI. The yardstick has all optimisations off: float32 holds these integers.
+// TestTheQuantisedGraphsThatShipAreExact, also with the kernels that are exact for weights of 7 bits alone, which are
+// the fast ones without VNNI. The yardstick has all optimisations off: float32 holds these integers.
 func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
 	repo, err := models.Open(models.Shipped())
 	if err != nil {
@@ -94,8 +95,8 @@ func bare(t *testing.T, s *Session, m *models.Model, variant string, level onnx.
 	return network
 }
 
-// fillGrey fills in a golden picture, and its template behind it, as the grey bytes that they are. Of a picture twice the input's size it takes
-// every other pixel.
+// fillGrey fills in a golden picture, and its template behind it, as the grey bytes that they are. Of a picture twice
+// the input's size it takes every other pixel.
 func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenPicture) {
 	t.Helper()
 	rest := b.slabs[0]

@@ -75,8 +75,8 @@ func isFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// findLibrary returns the first library that loads and its version. The error wraps inspection.ErrUnavailable, says what
-// was tried and what to do.
+// findLibrary returns the first library that loads and its version. The error wraps inspection.ErrUnavailable, says
+// what was tried and what to do.
 func findLibrary(configured string) (path, version string, err error) {
 	var tried []string
 	for _, p := range candidates(configured) {

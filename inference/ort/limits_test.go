@@ -14,7 +14,8 @@ func number(n, value uint64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(nil, n<<3), value)
 }
 
-// identity is a graph that copies a picture, in a version of the file format, and of an operator domain beside ai.onnx's 17.
+// identity is a graph that copies a picture, in a version of the file format, and of an operator domain beside
+// ai.onnx's 17.
 func identity(ir uint64, domain string, version uint64) []byte {
 	tensor := func(n uint64, name string) []byte {
 		shape := bytes.Repeat(field(1, number(1, 3)), 4)
@@ -28,8 +29,8 @@ func identity(ir uint64, domain string, version uint64) []byte {
 	return bytes.Join(append(parts, field(8, append(field(1, []byte(domain)), number(2, version)...))), nil)
 }
 
-// TestModelsKnowWhatTheLibraryLoads holds the limits of models.CheckGraph against the installed ONNX Runtime: what it takes is
-// loaded, and then only disagrees with the manifest, and one version more is not.
+// TestModelsKnowWhatTheLibraryLoads holds the limits of models.CheckGraph against the installed ONNX Runtime: what it
+// takes is loaded, and then only disagrees with the manifest, and one version more is not.
 func TestModelsKnowWhatTheLibraryLoads(t *testing.T) {
 	r := newRuntime(t, Config{})
 	defer func() { _ = r.Close() }()

@@ -36,12 +36,14 @@ func device(p models.Provider) string {
 	}
 }
 
-// sessionOptions returns the options for one execution provider: so many threads for each run, its caller's among them. None
-// spins where each run has one, because the engine's workers are the only threads that shall run. Those that share a run
-// spin for each other, for a run of 5 ms takes 9 ms where the second thread has to be woken for each of its parts (measured,
-// 2 cores of a virtual machine), and stop with the run: they would spin on for the next one for many milliseconds, and take
-// a core from the runs that come first. Products of 8 by 8 bits are added exactly (x64quantprecision): x86 processors without
-// VNNI have a faster way for weights of 8 bits, 1.4 times, which cuts sums off. Weights of 7 bits run that way and stay exact. apart, which may be nil, says where they run. The caller destroys the options.
+// sessionOptions returns the options for one execution provider: so many threads for each run, its caller's among them.
+// None spins where each run has one, because the engine's workers are the only threads that shall run. Those that share
+// a run spin for each other, for a run of 5 ms takes 9 ms where the second thread has to be woken for each of its parts
+// (measured, 2 cores of a virtual machine), and stop with the run: they would spin on for the next one for many
+// milliseconds, and take a core from the runs that come first. Products of 8 by 8 bits are added exactly
+// (x64quantprecision): x86 processors without VNNI have a faster way for weights of 8 bits, 1.4 times, which cuts sums
+// off. Weights of 7 bits run that way and stay exact. apart, which may be nil, says where they run. The caller destroys
+// the options.
 func sessionOptions(p models.Provider, threads int, apart *places) (*onnx.SessionOptions, error) {
 	o, err := onnx.NewSessionOptions()
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 
 // Config says how models are run.
 type Config struct {
-	// Library is the path of libonnxruntime. Empty: $ASSAY_ONNXRUNTIME_LIB, then beside the program, then where the system
-	// looks.
+	// Library is the path of libonnxruntime. Empty: $ASSAY_ONNXRUNTIME_LIB, then beside the program, then where the
+	// system looks.
 	Library string
 	// RefuseFallback refuses a model whose preferred execution provider cannot be used here. False: the next one of its
 	// manifest is taken, and at last the CPU, with a warning.
@@ -40,16 +40,16 @@ type Runtime struct {
 
 var _ inference.Runtime = (*Runtime)(nil)
 
-// environment is ONNX Runtime's, of which there is one per process whatever we would like. Once loaded it stays: unloading
-// a library that has started threads and claimed devices gains nothing and can crash.
+// environment is ONNX Runtime's, of which there is one per process whatever we would like. Once loaded it stays:
+// unloading a library that has started threads and claimed devices gains nothing and can crash.
 var environment struct {
 	mu      sync.Mutex
 	path    string
 	version string
 }
 
-// New finds, checks and loads the library. The error wraps inspection.ErrUnavailable and says what was tried and what to
-// do.
+// New finds, checks and loads the library. The error wraps inspection.ErrUnavailable and says what was tried and what
+// to do.
 func New(config Config, log *slog.Logger, reg prometheus.Registerer) (*Runtime, error) {
 	path, version, err := loadEnvironment(config.Library)
 	if err != nil {
@@ -158,8 +158,8 @@ func tensorInfos(all []onnx.InputOutputInfo) []models.TensorInfo {
 	return out
 }
 
-// takeUnsaid gives outputs of which the runtime knows no axes the shape that the file declares: the runtime calls one without axes
-// and one of which nothing is said the same.
+// takeUnsaid gives outputs of which the runtime knows no axes the shape that the file declares: the runtime calls one
+// without axes and one of which nothing is said the same.
 func takeUnsaid(outputs, declared []models.TensorInfo) {
 	for i, o := range outputs {
 		if len(o.Shape) > 0 {

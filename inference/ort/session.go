@@ -90,8 +90,8 @@ func (s *Session) load(graph loadedGraph, p models.Provider, threads int, apart 
 	return onnx.NewDynamicAdvancedSessionWithONNXData(graph.bytes, inputs, outputs, options)
 }
 
-// warm runs a batch size once, which lets the runtime lay out its memory for it and shows the outputs' real shapes: what a
-// graph declares of them need not be so. Then it makes ready the tensors that callers will lease.
+// warm runs a batch size once, which lets the runtime lay out its memory for it and shows the outputs' real shapes:
+// what a graph declares of them need not be so. Then it makes ready the tensors that callers will lease.
 func (s *Session) warm(ctx context.Context, size int, o inference.Opening) error {
 	first, err := newTensors(s, size, nil)
 	if err != nil {

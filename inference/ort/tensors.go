@@ -159,8 +159,9 @@ func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, er
 	return t.outputs, nil
 }
 
-// fixedShapes returns, after a run, the outputs' shapes, nil for those that may vary from run to run, where more than the batch
-// axis is open in what the graph declares, and for those that declare another shape: the runtime then refuses memory of ours.
+// fixedShapes returns, after a run, the outputs' shapes, nil for those that may vary from run to run, where more than
+// the batch axis is open in what the graph declares, and for those that declare another shape: the runtime then refuses
+// memory of ours.
 func (t *tensors) fixedShapes() []onnx.Shape {
 	shapes := make([]onnx.Shape, len(t.outputs))
 	for i, o := range t.outputs {

@@ -11,17 +11,17 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// How far the answers to one picture may be apart. What the trial is to find is gross, such as nothing at all for the second
-// sample. What it must bear is that a kernel adds up in another order for two samples, rounds to half precision, or comes out
-// at the next step of int8, which is 1/255 of the range.
+// How far the answers to one picture may be apart. What the trial is to find is gross, such as nothing at all for the
+// second sample. What it must bear is that a kernel adds up in another order for two samples, rounds to half precision,
+// or comes out at the next step of int8, which is 1/255 of the range.
 const (
 	ofLargest = 1e-2 // of the output's largest number
 	ofNumber  = 1e-2 // of the smaller of the two numbers, on top
 	ofAll     = 0.1  // of the numbers that are not 0 may differ more: a choice among near equals fell the other way
 )
 
-// fillNoise fills every sample of a batch with the same made-up picture: noise, the same at each load, in the range that pixels
-// have in the tensor.
+// fillNoise fills every sample of a batch with the same made-up picture: noise, the same at each load, in the range
+// that pixels have in the tensor.
 func (t *tensors) fillNoise() {
 	for i, in := range t.session.manifest.Inputs {
 		slab, rng := t.slabs[i], rand.New(rand.NewPCG(1, uint64(i)))
@@ -42,9 +42,9 @@ func (t *tensors) fillNoise() {
 	}
 }
 
-// unlike says which output of a batch of 2 is not the same for both samples, which are the same picture, or not as that of the
-// picture alone; "" where all are. alone is nil where the picture alone does not run. Of outputs whose rows are what was found, the
-// order of rows does not count, and their number may depend on the batch.
+// unlike says which output of a batch of 2 is not the same for both samples, which are the same picture, or not as that
+// of the picture alone; "" where all are. alone is nil where the picture alone does not run. Of outputs whose rows are
+// what was found, the order of rows does not count, and their number may depend on the batch.
 func (s *Session) unlike(two, alone []decode.Output) string {
 	axes := s.manifest.OutputAxes()
 	for _, role := range slices.Sorted(maps.Keys(axes)) {
@@ -90,7 +90,8 @@ func sortedColumns(rows []float32, width int) []float32 {
 	return out
 }
 
-// differ reports whether two answers to one picture are further apart than kernels make them. No number is like no number.
+// differ reports whether two answers to one picture are further apart than kernels make them. No number is like no
+// number.
 func differ(a, b []float32) bool {
 	if len(a) != len(b) {
 		return true

@@ -68,7 +68,8 @@ func read(path string, key Key) (Plan, error) {
 	return f.Plan, nil
 }
 
-// keep writes a plan so that a reader sees all of it or none. No fsync: a plan that a power cut takes is measured again.
+// keep writes a plan so that a reader sees all of it or none. No fsync: a plan that a power cut takes is measured
+// again.
 func (p *Planner) keep(plan Plan) error {
 	if err := os.MkdirAll(p.config.Dir, 0o750); err != nil {
 		return err

@@ -41,8 +41,8 @@ func Choose(s Surface, space Space) (Choice, bool) {
 	return c, true
 }
 
-// fastest returns a variant's best batch with one thread a run and all threads at work. A larger batch makes every member
-// wait for all, so it must earn that.
+// fastest returns a variant's best batch with one thread a run and all threads at work. A larger batch makes every
+// member wait for all, so it must earn that.
 func (s Surface) fastest(variant string, cores int) (best Point, ok bool) {
 	for _, p := range s {
 		if p.Variant != variant || p.Threads != 1 || p.Callers != cores {

@@ -25,8 +25,8 @@ const (
 )
 
 // measure takes a model's surface: batches grow until that gains less than minGain. Settings take turns, run by run, so
-// that a noisy moment of the machine hits all of them. It ends when the budget is used; complete is false where something
-// could not be measured, for time or because others had the threads.
+// that a noisy moment of the machine hits all of them. It ends when the budget is used; complete is false where
+// something could not be measured, for time or because others had the threads.
 func measure(ctx context.Context, c Config, space Space, b Bench) (s Surface, complete bool, err error) {
 	within, cancel := context.WithTimeout(ctx, c.Budget)
 	defer cancel()
@@ -66,8 +66,8 @@ func atBatch(lane Setting, size int) Setting {
 	return lane
 }
 
-// thatFit leaves out lanes whose runs of this size would hold a thread for longer than longest, going by the size before:
-// a frame that comes meanwhile waits for such a run.
+// thatFit leaves out lanes whose runs of this size would hold a thread for longer than longest, going by the size
+// before: a frame that comes meanwhile waits for such a run.
 func thatFit(lanes []Setting, last map[Setting]Point, size int, longest time.Duration) []Setting {
 	var out []Setting
 	for _, lane := range lanes {

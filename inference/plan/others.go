@@ -11,7 +11,8 @@ import (
 
 // others says how much of the machine other programs take, and other virtual machines as far as the system counts them.
 type others struct {
-	counters func() (all, own time.Duration, ok bool) // processor time that was used since the start: by all, and by this process
+	// processor time that was used since the start: by all, and by this process
+	counters func() (all, own time.Duration, ok bool)
 	mu       sync.Mutex
 	at       time.Time
 	all, own time.Duration

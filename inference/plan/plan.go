@@ -17,8 +17,8 @@ type Config struct {
 	Budget time.Duration
 	// LongestRun bounds a single run that is measured, besides those of the smallest batch. 0: 100 ms.
 	LongestRun time.Duration
-	// Processor returns the processor time that this process has used, so that a plan shows whether other programs had the
-	// processor while it was measured; see ProcessorTime. nil: that is not asked.
+	// Processor returns the processor time that this process has used, so that a plan shows whether other programs had
+	// the processor while it was measured; see ProcessorTime. nil: that is not asked.
 	Processor func() time.Duration
 }
 
@@ -51,7 +51,8 @@ type Plan struct {
 	Took     time.Duration `json:"took_ns"`
 	// Refused: graphs that were not measured, because their answers are wrong here.
 	Refused []Refusal `json:"refused,omitempty"`
-	// Contended: runs got less processor time than they took, so other programs had it. Such figures are believed for a day.
+	// Contended: runs got less processor time than they took, so other programs had it. Such figures are believed for a
+	// day.
 	Contended bool `json:"contended,omitempty"`
 	Complete  bool `json:"-"` // all was measured; what was not complete is not kept
 	Cached    bool `json:"-"` // it was read from disk
@@ -130,8 +131,8 @@ func (p *Planner) processor() time.Duration {
 	return p.config.Processor()
 }
 
-// totalled adds up how long the runs of a bench took, and the processor time that the process used meanwhile: of runs by one
-// thread, which use as much as they take where nobody else has the processor.
+// totalled adds up how long the runs of a bench took, and the processor time that the process used meanwhile: of runs
+// by one thread, which use as much as they take where nobody else has the processor.
 type totalled struct {
 	Bench
 	processor  func() time.Duration

@@ -19,8 +19,9 @@ const (
 	worst      = 4                // one run counts at most as so many times too slow: a hiccup is no drift
 	kept       = 256              // runs of each operating point from which p99 is read
 
-	// Between runs that take less than this share of the time a processor clocks down. Each is then up to twice as long as in a row, as the plan
-	// measured them, and nothing is wrong. Unless others take more than foreign of the machine: then they are the reason.
+	// Between runs that take less than this share of the time a processor clocks down. Each is then up to twice as long
+	// as in a row, as the plan measured them, and nothing is wrong. Unless others take more than foreign of the
+	// machine: then they are the reason.
 	busy    = 0.5
 	foreign = 0.1
 )
@@ -76,19 +77,22 @@ type Estimate struct {
 
 // Reality is how a model's runs compare with its plan.
 type Reality struct {
-	Ratio   float64  // running mean of time taken over time planned, 1 where the plan is true; 0: too little runs to tell
+	// running mean of time taken over time planned, 1 where the plan is true; 0: too little runs to tell
+	Ratio   float64
 	Drifted bool     // it has been off by more than a fifth for half a minute
 	Narrow  Estimate // runs by one thread
 	Wide    Estimate // runs by all threads
 }
 
-// NewWatch returns a watch over runs of a model with this plan. log should carry the model's name; gauge gets the ratio.
+// NewWatch returns a watch over runs of a model with this plan. log should carry the model's name; gauge gets the
+// ratio.
 func NewWatch(p Plan, log *slog.Logger, gauge prometheus.Gauge) *Watch {
 	gauge.Set(1)
 	return &Watch{log: log, gauge: gauge, plan: p, others: others{counters: processorTimes}}
 }
 
-// See notes that one run of a batch took so long. Batches that were not measured are not compared, nor are runs with long pauses between them.
+// See notes that one run of a batch took so long. Batches that were not measured are not compared, nor are runs with
+// long pauses between them.
 func (w *Watch) See(wide bool, batch int, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

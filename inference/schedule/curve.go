@@ -18,8 +18,8 @@ type Point struct {
 	P99      time.Duration // 99 of 100 runs end by then; at least Expected
 }
 
-// Curve says how long a session's batches take on one executor while the others are at work too: one Point for each size
-// that was warmed, ascending. Decoding is not in it.
+// Curve says how long a session's batches take on one executor while the others are at work too: one Point for each
+// size that was warmed, ascending. Decoding is not in it.
 type Curve []Point
 
 // Validate names the first point that cannot be; the error wraps inspection.ErrInvalid.

@@ -9,7 +9,8 @@ import (
 const (
 	// gain is the weight of one measured run in the moving averages.
 	gain = 1.0 / 16
-	// outlier caps a measured run at so many times the expected time: a stall of the machine says little about the next run.
+	// outlier caps a measured run at so many times the expected time: a stall of the machine says little about the next
+	// run.
 	outlier = 4.0
 	// The 99th percentile is taken over the last recent runs, once there are enough.
 	recent = 256
@@ -19,9 +20,9 @@ const (
 	retried = 4
 )
 
-// trust says whether an estimate may refuse samples. One that is far too long would refuse all of them, and then no run could
-// correct it. So trust expires without new measurements. The next sample is let through, and if it is faster than the
-// estimate, its time replaces the estimate.
+// trust says whether an estimate may refuse samples. One that is far too long would refuse all of them, and then no run
+// could correct it. So trust expires without new measurements. The next sample is let through, and if it is faster than
+// the estimate, its time replaces the estimate.
 type trust struct {
 	until   time.Duration // trusted until then
 	doubted bool          // since then a sample was let through that the estimate would have refused
@@ -184,8 +185,8 @@ func (e *estimate) correct() {
 	e.useful = e.now.useful()
 }
 
-// quickens reports whether the batch size at index i lets n waiting samples end sooner on average than single runs do. Its members
-// all end together, later than the first would alone; the samples behind them end sooner.
+// quickens reports whether the batch size at index i lets n waiting samples end sooner on average than single runs do.
+// Its members all end together, later than the first would alone; the samples behind them end sooner.
 func (e *estimate) quickens(i, n int) bool {
 	k, alone := float64(e.now[i].Size)/float64(e.now[0].Size), float64(e.now[0].Expected)
 	behind := max(float64(n)/float64(e.now[0].Size), k)

@@ -56,8 +56,8 @@ func TestAnEstimateThatNobodyConfirmsRefusesNobodyForLong(t *testing.T) {
 	}
 }
 
-// What needs many samples is refused by what all of them take on all executors, in the fastest batches that there are, and
-// one that waits is dropped when what is left of them can no longer be in time.
+// What needs many samples is refused by what all of them take on all executors, in the fastest batches that there are,
+// and one that waits is dropped when what is left of them can no longer be in time.
 func TestWhatFollowsCounts(t *testing.T) {
 	q := open(t, 2)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 24 * ms, P99: 24 * ms}}, epoch); err != nil {
@@ -160,8 +160,8 @@ func TestDecodingIsPredictedFromBytes(t *testing.T) {
 	}
 }
 
-// A picture that is slow to decode says nothing of another camera's, and while the machine stood still nothing of itself: who
-// is refused for it too long is let pass, and what that one takes is believed.
+// A picture that is slow to decode says nothing of another camera's, and while the machine stood still nothing of
+// itself: who is refused for it too long is let pass, and what that one takes is believed.
 func TestADecodeTimeRefusesOnlyItsOwnAndNotForLong(t *testing.T) {
 	q := open(t, 1)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}}, epoch); err != nil {
@@ -226,7 +226,8 @@ func TestOnlyAFasterTryIsBelieved(t *testing.T) {
 	}
 }
 
-// The first picture of a process is decoded by code and into memory that nobody touched yet. Those after it must not pay.
+// The first picture of a process is decoded by code and into memory that nobody touched yet. Those after it must not
+// pay.
 func TestOneSlowPictureIsNotBelieved(t *testing.T) {
 	q := open(t, 1)
 	if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}}, epoch); err != nil {
@@ -280,8 +281,8 @@ func TestCurvesAreChecked(t *testing.T) {
 	}
 }
 
-// Where run times vary so much that nobody can be sure of them, a sample with time to spare goes before one that would most
-// likely end late.
+// Where run times vary so much that nobody can be sure of them, a sample with time to spare goes before one that would
+// most likely end late.
 func TestWhoHasAChanceGoesFirstWhereNobodyIsSafe(t *testing.T) {
 	for _, c := range []struct {
 		name    string

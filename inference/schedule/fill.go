@@ -26,8 +26,9 @@ type fillRates map[Source]*fillRate
 // mostSources bounds fillRates: cameras name their views.
 const mostSources = 4096
 
-// of returns a source's rate. It starts at 100 MB a second for compressed pictures and 1 GB for raw pixels, what one core does. This
-// guess counts as one measurement, because the first pictures of a process take many times as long as later ones.
+// of returns a source's rate. It starts at 100 MB a second for compressed pictures and 1 GB for raw pixels, what one
+// core does. This guess counts as one measurement, because the first pictures of a process take many times as long as
+// later ones.
 func (f fillRates) of(s Source, now time.Duration) *fillRate {
 	r := f[s]
 	if r == nil {

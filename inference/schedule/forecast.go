@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Pledge stands for samples that will be added later, such as the other tiles of a picture that was taken in. Forecast counts
-// them as waiting. The owner lowers Left with each sample that is added.
+// Pledge stands for samples that will be added later, such as the other tiles of a picture that was taken in. Forecast
+// counts them as waiting. The owner lowers Left with each sample that is added.
 type Pledge[K comparable] struct {
 	Session  K
 	Class    inspection.Class
@@ -26,8 +26,9 @@ func (q *Queue[K, V]) Redeem(p *Pledge[K]) {
 	q.pledges = slices.DeleteFunc(q.pledges, func(o *Pledge[K]) bool { return o == p })
 }
 
-// Forecast says when a sample would be done if it were added now, from what still runs and what waits before it. rest are
-// the samples that follow it and belong to the same answer. It is the zero value as long as no run of the session was measured.
+// Forecast says when a sample would be done if it were added now, from what still runs and what waits before it. rest
+// are the samples that follow it and belong to the same answer. It is the zero value as long as no run of the session
+// was measured.
 func (q *Queue[K, V]) Forecast(s *Sample[K, V], rest Pledge[K], now time.Time) inspection.Forecast {
 	t, e := q.clock(now), q.curves[s.Session]
 	if e == nil || e.guess {
@@ -128,8 +129,8 @@ func (q *Queue[K, V]) ahead(s *Sample[K, V], m mood, t time.Duration) (ahead [cl
 	return ahead, beside
 }
 
-// usual returns how many samples a session's running batches hold on average. Where batches pay, one that must wait will be
-// about as full: others come meanwhile.
+// usual returns how many samples a session's running batches hold on average. Where batches pay, one that must wait
+// will be about as full: others come meanwhile.
 func (q *Queue[K, V]) usual(e *estimate) int {
 	runs, samples := 0, 0
 	for i, end := range q.ends {

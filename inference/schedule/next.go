@@ -8,9 +8,9 @@ import (
 // Next says what an executor that is free should do now. A batch that it returns counts as running there until
 // Next is called for it again.
 //
-// A batch holds samples of one session with neighbouring deadlines. While all can be in time, the order is earliest deadline
-// first. Under overload the batch with the most samples per second goes first; samples that it passes over stay in the queue.
-// The batch size never follows the earliest deadline: see docs/adr/0009.
+// A batch holds samples of one session with neighbouring deadlines. While all can be in time, the order is earliest
+// deadline first. Under overload the batch with the most samples per second goes first; samples that it passes over
+// stay in the queue. The batch size never follows the earliest deadline: see docs/adr/0009.
 func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	t := q.clock(now)
 	q.settle(executor, t)
@@ -92,8 +92,8 @@ func (q *Queue[K, V]) first(class int) *lane[K, V] {
 	})
 }
 
-// delay returns how long a batch should still wait for more samples. It is 0 where a larger batch is no quicker or this one is
-// full, and never endangers the first deadline.
+// delay returns how long a batch should still wait for more samples. It is 0 where a larger batch is no quicker or this
+// one is full, and never endangers the first deadline.
 func (q *Queue[K, V]) delay(l *lane[K, V], w window, t time.Duration) time.Duration {
 	largest := l.curve.useful[len(l.curve.useful)-1]
 	if q.config.MaxDelay == 0 || q.closed || !l.curve.quickens(largest, l.curve.now[largest].Size) || w.from > 0 || len(l.samples) >= l.curve.now[largest].Size {

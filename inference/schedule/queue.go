@@ -16,8 +16,8 @@ type Config struct {
 	MaxDelay  time.Duration // how long a batch that could be larger may wait to be filled; 0: never
 }
 
-// Sample is one sample that waits. K names the session that runs it, V is the caller's own. Times are monotonic. A Sample
-// belongs to one Queue from Add until Next returned it or Remove took it out.
+// Sample is one sample that waits. K names the session that runs it, V is the caller's own. Times are monotonic. A
+// Sample belongs to one Queue from Add until Next returned it or Remove took it out.
 type Sample[K comparable, V any] struct {
 	Value    V
 	Session  K
@@ -47,9 +47,9 @@ const never = time.Duration(math.MaxInt64)
 
 const classes = int(inspection.ClassBackground) + 1
 
-// Decision says what an idle executor should do: run Batch in a batch of Size. If Batch is empty it should ask again after Wait, or
-// if that is 0, when a sample was added. Dropped samples have left the queue because they can no longer be in time: answer
-// their callers at once.
+// Decision says what an idle executor should do: run Batch in a batch of Size. If Batch is empty it should ask again
+// after Wait, or if that is 0, when a sample was added. Dropped samples have left the queue because they can no longer
+// be in time: answer their callers at once.
 type Decision[K comparable, V any] struct {
 	Batch   []*Sample[K, V]
 	Size    int
@@ -115,8 +115,8 @@ func (q *Queue[K, V]) SetCurve(session K, c Curve, now time.Time) error {
 // Introduced reports whether a session has a curve or the shape of one.
 func (q *Queue[K, V]) Introduced(session K) bool { return q.curves[session] != nil }
 
-// Introduce gives a new session the shape of its curve. The first measured run sets the scale. Until then only samples past their
-// deadline are refused or dropped.
+// Introduce gives a new session the shape of its curve. The first measured run sets the scale. Until then only samples
+// past their deadline are refused or dropped.
 func (q *Queue[K, V]) Introduce(session K, shape Curve) {
 	if !q.Introduced(session) {
 		q.learn(session, newEstimate(shape, true, 0))
@@ -153,8 +153,8 @@ func (q *Queue[K, V]) Observe(session K, size int, took time.Duration, now time.
 	}
 }
 
-// ObserveAlone records a run of one sample with intra-op parallelism, on a device that was idle. A sample that finds the device idle
-// may be in time though a run on one executor would be late.
+// ObserveAlone records a run of one sample with intra-op parallelism, on a device that was idle. A sample that finds
+// the device idle may be in time though a run on one executor would be late.
 func (q *Queue[K, V]) ObserveAlone(session K, took time.Duration, now time.Time) {
 	if e := q.curves[session]; e != nil {
 		e.observeAlone(took, q.clock(now))
@@ -177,8 +177,8 @@ func (q *Queue[K, V]) ObserveFill(source Source, bytes int, took time.Duration, 
 	}
 }
 
-// Add queues a sample whose session was introduced. It refuses it with inspection.ErrDeadline where it would be too late
-// even if it ran right now, and with inspection.ErrOverloaded where its class is full.
+// Add queues a sample whose session was introduced. It refuses it with inspection.ErrDeadline where it would be too
+// late even if it ran right now, and with inspection.ErrOverloaded where its class is full.
 func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	t := q.clock(now)
 	e := q.curves[s.Session]
@@ -248,8 +248,8 @@ func (q *Queue[K, V]) needs(s *Sample[K, V], e *estimate, t time.Duration) (need
 	return need
 }
 
-// runTime returns the shortest time in which a sample and those that follow it can run. Runs on all threads count only while all
-// executors are idle.
+// runTime returns the shortest time in which a sample and those that follow it can run. Runs on all threads count only
+// while all executors are idle.
 func (q *Queue[K, V]) runTime(s *Sample[K, V], e *estimate) time.Duration {
 	least := e.now[0].Expected
 	if q.idlers() == len(q.ends) {
@@ -261,8 +261,8 @@ func (q *Queue[K, V]) runTime(s *Sample[K, V], e *estimate) time.Duration {
 	return max(least, time.Duration(float64(s.Follow+1)*e.fastest(q.config.Executors)))
 }
 
-// hopeless reports whether a sample would be late even if it ran alone right now. An estimate that says so but is no longer
-// trusted is marked as doubted.
+// hopeless reports whether a sample would be late even if it ran alone right now. An estimate that says so but is no
+// longer trusted is marked as doubted.
 func (q *Queue[K, V]) hopeless(s *Sample[K, V], e *estimate, t time.Duration) bool {
 	left := s.due - t
 	switch {
@@ -285,8 +285,9 @@ func (q *Queue[K, V]) Latest(s *Sample[K, V], now time.Time) (time.Time, bool) {
 	return q.LastStart(s, now)
 }
 
-// LastStart returns when a waiting sample can no longer be in time; false if it has no deadline. The answer changes when run times
-// are measured and when executors begin or end a batch, so ask again then. After that time Expire removes the sample.
+// LastStart returns when a waiting sample can no longer be in time; false if it has no deadline. The answer changes
+// when run times are measured and when executors begin or end a batch, so ask again then. After that time Expire
+// removes the sample.
 func (q *Queue[K, V]) LastStart(s *Sample[K, V], now time.Time) (time.Time, bool) {
 	e := q.curves[s.Session]
 	if s.due == never {

@@ -5,9 +5,9 @@ import "time"
 // weights are the classes' shares of the executors' time while all of them have work.
 var weights = [classes]float64{64, 8, 1}
 
-// shares divides the executors' time among classes by weight (stride scheduling). Each class has a clock that advances by the
-// time it was given, divided by its weight. The class whose clock would be earliest after one more batch goes next. An idle class
-// saves nothing up: its clock starts again where the others are.
+// shares divides the executors' time among classes by weight (stride scheduling). Each class has a clock that advances
+// by the time it was given, divided by its weight. The class whose clock would be earliest after one more batch goes
+// next. An idle class saves nothing up: its clock starts again where the others are.
 type shares struct {
 	clocks [classes]float64
 	now    float64 // the clock of the class that was served last, before it was
@@ -17,8 +17,8 @@ type shares struct {
 // join is called when a class has work again.
 func (s *shares) join(class int) { s.clocks[class] = max(s.clocks[class], s.now) }
 
-// next returns the class to serve. waiting lists the classes with work, the heaviest first; batch is the length of a typical run.
-// A lighter class goes at most once before a heavier one that waits.
+// next returns the class to serve. waiting lists the classes with work, the heaviest first; batch is the length of a
+// typical run. A lighter class goes at most once before a heavier one that waits.
 func (s *shares) next(waiting []int, batch time.Duration) int {
 	best := waiting[0]
 	if s.last > best {

@@ -24,8 +24,8 @@ const (
 	hopeful             // a run of average length meets the deadline
 )
 
-// calm is the share of the remaining time within which all waiting samples must end for latency to decide the batch size.
-// Otherwise throughput decides. In simulation 1 switches too late, and loses 3 % of the frames at full load.
+// calm is the share of the remaining time within which all waiting samples must end for latency to decide the batch
+// size. Otherwise throughput decides. In simulation 1 switches too late, and loses 3 % of the frames at full load.
 const calm = 0.5
 
 // choose returns the batch of a lane for an executor that is free at t. The lane is not empty.
@@ -55,8 +55,9 @@ func (l *lane[K, V]) window(from, count, size int) window {
 	return w
 }
 
-// safe reports whether the first sample of a window, which has its earliest deadline, is in time if the run begins at begin. The
-// 90th percentile counts: by the 99th, samples with short deadlines would never be safe, and always passed over.
+// safe reports whether the first sample of a window, which has its earliest deadline, is in time if the run begins at
+// begin. The 90th percentile counts: by the 99th, samples with short deadlines would never be safe, and always passed
+// over.
 func (l *lane[K, V]) safe(w window, size int, t, begin time.Duration, c care) bool {
 	due := l.samples[w.from].due
 	if due == never {
@@ -84,8 +85,9 @@ func fastest[K comparable, V any](l *lane[K, V], t time.Duration) (best window, 
 	return best, ok
 }
 
-// hurried returns the first safe batch of a size among the first n samples. A later one of equal length goes before it if its
-// first sample came with at most half of the time: one of the two is probably lost, and the other has had more chances.
+// hurried returns the first safe batch of a size among the first n samples. A later one of equal length goes before it
+// if its first sample came with at most half of the time: one of the two is probably lost, and the other has had more
+// chances.
 func (l *lane[K, V]) hurried(size, n int, t time.Duration) (best window, ok bool) {
 	for from := range n {
 		if ok && l.samples[from].budget() > l.samples[best.from].budget()/2 {
@@ -102,8 +104,8 @@ func (l *lane[K, V]) hurried(size, n int, t time.Duration) (best window, ok bool
 	return best, ok
 }
 
-// plan runs all waiting samples in order of their deadlines on all executors, in the fastest batches that are safe. ok is false if
-// some cannot be in time. start is the first batch, of at most first samples.
+// plan runs all waiting samples in order of their deadlines on all executors, in the fastest batches that are safe. ok
+// is false if some cannot be in time. start is the first batch, of at most first samples.
 func (q *Queue[K, V]) plan(l *lane[K, V], c care, first int, t time.Duration) (start window, ok bool) {
 	ends := make([]time.Duration, len(q.ends))
 	for i, end := range q.ends {
@@ -138,8 +140,8 @@ func (q *Queue[K, V]) plan(l *lane[K, V], c care, first int, t time.Duration) (s
 	return start, true
 }
 
-// step returns the fastest safe batch of at most limit samples that begins with sample from. With care gently only sizes count
-// that quicken the mine samples which this executor will run.
+// step returns the fastest safe batch of at most limit samples that begins with sample from. With care gently only
+// sizes count that quicken the mine samples which this executor will run.
 func (l *lane[K, V]) step(c care, mine, from, limit int, t, begin time.Duration) (best window, ok bool) {
 	for _, i := range l.curve.useful {
 		if c == gently && !l.curve.quickens(i, mine) {

@@ -21,10 +21,10 @@ func Fits(t inspection.Tiling, w, h int) bool {
 	return t == (inspection.Tiling{}) || w <= t.Width && h <= t.Height
 }
 
-// Cut lays tiles over a picture of w x h px, as few as there can be where neighbours share t.Overlap px. They are spread
-// evenly, so that what is to spare widens the overlaps instead of crowding the last two tiles. A side on which the
-// picture is shorter than a tile has one, as long as the picture. The error wraps inspection.ErrImageTooLarge: more than
-// MaxTiles.
+// Cut lays tiles over a picture of w x h px, as few as there can be where neighbours share t.Overlap px. They are
+// spread evenly, so that what is to spare widens the overlaps instead of crowding the last two tiles. A side on which
+// the picture is shorter than a tile has one, as long as the picture. The error wraps inspection.ErrImageTooLarge: more
+// than MaxTiles.
 func Cut(t inspection.Tiling, w, h int) (Grid, error) {
 	across, down := count(w, t.Width, t.Overlap), count(h, t.Height, t.Overlap)
 	if across > MaxTiles/down {
@@ -50,8 +50,8 @@ func count(length, size, overlap int) int {
 	return (length - overlap + size - overlap - 1) / (size - overlap)
 }
 
-// interval returns where the i-th of n tiles lies. Whole pixels cost no overlap: the distance between two tiles is at most
-// the even one rounded up, and that is no more than size less overlap, which is whole.
+// interval returns where the i-th of n tiles lies. Whole pixels cost no overlap: the distance between two tiles is at
+// most the even one rounded up, and that is no more than size less overlap, which is whole.
 func interval(i, n, length, size int) (from, to int) {
 	if n == 1 {
 		return 0, length

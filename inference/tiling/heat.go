@@ -12,11 +12,11 @@ import (
 // MaxMapSide bounds the sides of a picture's blended map, in cells.
 const MaxMapSide = 2048
 
-// Heat blends the anomaly maps of a picture's tiles into one. Where tiles overlap, the weight of each rises linearly from 0
-// at its border to 1 where the overlap ends, so that no seam is seen; at the picture's own borders it is 1. The blended map
-// has as many cells for each pixel as the tiles' maps, or fewer: at most MaxMapSide a side, of which each then is the
-// mean over its area. A tile's map is brought to that size when it comes, so that what is held does not grow with the
-// models' maps.
+// Heat blends the anomaly maps of a picture's tiles into one. Where tiles overlap, the weight of each rises linearly
+// from 0 at its border to 1 where the overlap ends, so that no seam is seen; at the picture's own borders it is 1. The
+// blended map has as many cells for each pixel as the tiles' maps, or fewer: at most MaxMapSide a side, of which each
+// then is the mean over its area. A tile's map is brought to that size when it comes, so that what is held does not
+// grow with the models' maps.
 type Heat struct {
 	grid  Grid
 	parts []part
@@ -35,8 +35,8 @@ type scale struct{ width, height int }
 // NewHeat returns an empty one for the tiles of g.
 func NewHeat(g Grid) *Heat { return &Heat{grid: g, parts: make([]part, len(g.Tiles))} }
 
-// Add takes the map of the tile numbered at, whose area is in pixels of the tile. Different tiles may be added at the same
-// time. What of a map lies outside its tile, in the border of a letterbox, is left out. The error wraps
+// Add takes the map of the tile numbered at, whose area is in pixels of the tile. Different tiles may be added at the
+// same time. What of a map lies outside its tile, in the border of a letterbox, is left out. The error wraps
 // inspection.ErrModelOutput: the map is empty or misshapen.
 func (h *Heat) Add(at int, m *decode.Map) error {
 	tile := h.grid.Tiles[at]
@@ -87,7 +87,8 @@ func cover(a axis, from, to int, wide float64) cells {
 	lo, hi := max(start, float64(from)), min(float64(from)+a.hi, float64(to))
 	out := cells{from: int(math.Floor(lo/wide + slack))}
 	for c := out.from; c < int(math.Ceil(hi/wide-slack)); c++ {
-		first, last := (max(float64(c)*wide, lo)-start)/size, (min(float64(c+1)*wide, hi)-start)/size // in the map's cells
+		// in the map's cells
+		first, last := (max(float64(c)*wide, lo)-start)/size, (min(float64(c+1)*wide, hi)-start)/size
 		var ws []weighted
 		for i := int(first); i < a.n && float64(i) < last; i++ {
 			if w := min(last, float64(i+1)) - max(first, float64(i)); w > 0 {
@@ -110,8 +111,8 @@ func (c cells) average(dst, src []float32, step, stride int) {
 	}
 }
 
-// Map returns the blended map, nil where no tile had one. The error wraps inspection.ErrModelOutput: some tiles had one and
-// others none, or theirs are of different density.
+// Map returns the blended map, nil where no tile had one. The error wraps inspection.ErrModelOutput: some tiles had one
+// and others none, or theirs are of different density.
 func (h *Heat) Map() (*decode.Map, error) {
 	s := h.parts[0].scale
 	for i, p := range h.parts {
@@ -150,7 +151,8 @@ func (h *Heat) ramps(at int, s scale) (across, down []float64) {
 	weights := func(from, to int, wide float64, lo, hi int, before, after int) []float64 {
 		out := make([]float64, to-from)
 		for i := range out {
-			centre := min(max((float64(from+i)+0.5)*wide, float64(lo)+0.5), float64(hi)-0.5) // a cell may stick out of its tile
+			// a cell may stick out of its tile
+			centre := min(max((float64(from+i)+0.5)*wide, float64(lo)+0.5), float64(hi)-0.5)
 			w := 1.0
 			if before > 0 {
 				w = min(w, (centre-float64(lo))/float64(before))

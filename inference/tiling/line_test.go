@@ -97,7 +97,8 @@ func TestALineIsOneDefect(t *testing.T) {
 	})
 }
 
-// Scratches side by side stay two. Boxes alone cannot always tell, where four tiles meet: of 100 pairs one may be miscounted.
+// Scratches side by side stay two. Boxes alone cannot always tell, where four tiles meet: of 100 pairs one may be
+// miscounted.
 func TestLinesSideBySideStayTwo(t *testing.T) {
 	const pairs = 3000
 	g, err := Cut(inspection.Tiling{Width: 128, Height: 128, Overlap: 32}, 384, 256)

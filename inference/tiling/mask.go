@@ -73,8 +73,8 @@ func (w window) pixels() (n int) {
 	return n
 }
 
-// masksMeet reports whether the masks of two sightings show one thing: of the smaller one, half or more lies on the other
-// or touches it. Only what both tiles saw counts; told is false where neither has a pixel there.
+// masksMeet reports whether the masks of two sightings show one thing: of the smaller one, half or more lies on the
+// other or touches it. Only what both tiles saw counts; told is false where neither has a pixel there.
 func masksMeet(a, b sighting) (one, told bool) {
 	if a.Mask == nil || b.Mask == nil {
 		return false, false

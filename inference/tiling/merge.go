@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	// sameAbove is from which share of what two boxes cover together in the part that both tiles saw they are one thing.
+	// sameAbove is from which share of what two boxes cover together in the part that both tiles saw they are one
+	// thing.
 	sameAbove = 0.4
 	// partFrom is which share of what is seen of a cut thing must lie in another for it to be a part of that.
 	partFrom = 0.5
 	border   = decode.Border
-	// MaxCandidates bounds what all tiles of one picture may show together, so that merging takes a second at the worst.
-	// Beyond, the model is broken or the floor too low.
+	// MaxCandidates bounds what all tiles of one picture may show together, so that merging takes a second at the
+	// worst. Beyond, the model is broken or the floor too low.
 	MaxCandidates = 20_000
-	// maxNear bounds, for the same reason, how many pairs of candidates of one class may overlap from tile to tile, those of
-	// all classes counted together. BenchmarkMergingACrowd has as many.
+	// maxNear bounds, for the same reason, how many pairs of candidates of one class may overlap from tile to tile,
+	// those of all classes counted together. BenchmarkMergingACrowd has as many.
 	maxNear = 1_000_000
 )
 
@@ -40,16 +41,16 @@ type sighting struct {
 // Merge makes one list of what the tiles of g say; said[i] is what tile i says, in pixels of that tile. The list is by
 // falling score. Only candidates of one class become one:
 //
-//   - A candidate that ends inside its tile is whole. Of whole ones that tiles beside each other have of one place the one
-//     with the highest score stays.
-//   - A cut one, half of which lies in a whole one of another tile, is that tile's partial view of it and goes; the whole
-//     one keeps its box and takes the higher score.
-//   - What is left of the cut ones is united with what continues it across the seam (type seams): the boxes are then joined,
-//     the masks too, and the highest score stands. The mask of a united one is dropped where any part has none: it would
-//     claim that the rest is sound.
+//   - A candidate that ends inside its tile is whole. Of whole ones that tiles beside each other have of one place the
+//     one with the highest score stays.
+//   - A cut one, half of which lies in a whole one of another tile, is that tile's partial view of it and goes; the
+//     whole one keeps its box and takes the higher score.
+//   - What is left of the cut ones is united with what continues it across the seam (type seams): the boxes are then
+//     joined, the masks too, and the highest score stands. The mask of a united one is dropped where any part has none:
+//     it would claim that the rest is sound.
 //
-// parts[i] is what tile i shows of regions that are below output.min_region there; it may be nil. What they make together
-// must reach that limit, or hold something that did in its tile.
+// parts[i] is what tile i shows of regions that are below output.min_region there; it may be nil. What they make
+// together must reach that limit, or hold something that did in its tile.
 //
 // What lies in one tile alone is returned as it came. The result does not depend on the order of the tiles. The error
 // wraps inspection.ErrModelOutput: more than MaxCandidates, or a mask that is none or of another size than its tile.

@@ -5,7 +5,8 @@ import (
 	"math/bits"
 )
 
-// packed are pixels of the frame, 64 to a word: masks are compared with all masks around them, and one by one that takes minutes.
+// packed are pixels of the frame, 64 to a word: masks are compared with all masks around them, and one by one that
+// takes minutes.
 type packed struct {
 	at     image.Rectangle // rows in px, columns in words
 	pixels []uint64        // that belong

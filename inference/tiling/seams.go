@@ -32,10 +32,10 @@ type side struct {
 	settled bool   // a partner was looked for
 }
 
-// seams finds the partners of sightings that a seam cuts, and makes groups of them. Where both have masks, the masks tell.
-// Else two are partners if their boxes are what the tiles show of one straight thing, however slanted. Each has one in a
-// tile at most, and as many have one as can be: so scratches side by side stay as many as they are. A cut one that is left
-// alone, as one that bends may be, goes with what is most like it where both tiles looked.
+// seams finds the partners of sightings that a seam cuts, and makes groups of them. Where both have masks, the masks
+// tell. Else two are partners if their boxes are what the tiles show of one straight thing, however slanted. Each has
+// one in a tile at most, and as many have one as can be: so scratches side by side stay as many as they are. A cut one
+// that is left alone, as one that bends may be, goes with what is most like it where both tiles looked.
 type seams struct {
 	all     []sighting
 	near    [][]int
@@ -148,7 +148,8 @@ func (s *seams) findLinks() []link {
 	return links
 }
 
-// settle finds a partner for a sighting that has none in a tile. One that is taken is set free if its own partner finds another.
+// settle finds a partner for a sighting that has none in a tile. One that is taken is set free if its own partner finds
+// another.
 func (s *seams) settle(p place) bool {
 	at := s.side(p.of, p.in)
 	for _, l := range at.links {
@@ -170,8 +171,8 @@ func (s *seams) settle(p place) bool {
 	return false
 }
 
-// joinLikest joins a sighting that is cut at a border behind which nothing of its group lies with what continues it there:
-// in each tile what is most like it.
+// joinLikest joins a sighting that is cut at a border behind which nothing of its group lies with what continues it
+// there: in each tile what is most like it.
 func (s *seams) joinLikest(i int) {
 	loose := s.all[i].cut
 	for _, j := range s.members[s.groups.of(i)] {
@@ -215,13 +216,13 @@ func continues(a, b sighting) bool {
 	return a.cut|b.cut != 0 && overUnion(x, y) >= partFrom
 }
 
-// losesPlace reports whether one of two has a mask and the other only says that a tile holds something, as an anomaly model
-// does of a tile without a region. United, they would say no more than that.
+// losesPlace reports whether one of two has a mask and the other only says that a tile holds something, as an anomaly
+// model does of a tile without a region. United, they would say no more than that.
 func losesPlace(a, b sighting) bool { return a.wide && b.Mask != nil || b.wide && a.Mask != nil }
 
-// offStraight returns by how many px, at the worst side, two boxes differ from what their tiles would show of one straight
-// thing that fills both. It is infinite where that is more than a straight thing may bend, and where one tile saw all that
-// the other did and neither sighting is cut.
+// offStraight returns by how many px, at the worst side, two boxes differ from what their tiles would show of one
+// straight thing that fills both. It is infinite where that is more than a straight thing may bend, and where one tile
+// saw all that the other did and neither sighting is cut.
 func offStraight(a, b sighting) float64 {
 	if losesPlace(a, b) || a.cut|b.cut == 0 && (within(a.Box, b.tile) || within(b.Box, a.tile)) {
 		return math.Inf(1)
@@ -249,15 +250,16 @@ func offStraight(a, b sighting) float64 {
 	return best
 }
 
-// shown returns the box that a tile shows of a line: it is so wide, fills a box from corner to corner, and rises or falls. It
-// has no area where the tile shows none of it.
+// shown returns the box that a tile shows of a line: it is so wide, fills a box from corner to corner, and rises or
+// falls. It has no area where the tile shows none of it.
 func shown(b inspection.Box, wide float64, rising bool, tile inspection.Box) inspection.Box {
 	half, top, bottom := wide/2, tile.Y1, tile.Y2
 	if rising { // as one that falls, upside down
 		top, bottom = b.Y1+b.Y2-bottom, b.Y1+b.Y2-top
 	}
 	x, y, dx, dy := b.X1+half, b.Y1+half, b.W()-wide, b.H()-wide // the line's middle, from left to right
-	fromX, toX := passes(x, dx, tile.X1-half, tile.X2+half)      // the part of it that comes within half its width of the tile
+	// the part of it that comes within half its width of the tile
+	fromX, toX := passes(x, dx, tile.X1-half, tile.X2+half)
 	fromY, toY := passes(y, dy, top-half, bottom+half)
 	from, to := max(fromX, fromY), min(toX, toY)
 	if from > to {
@@ -273,7 +275,8 @@ func shown(b inspection.Box, wide float64, rising bool, tile inspection.Box) ins
 	return out
 }
 
-// passes returns the part, of 0 to 1, of a way from a place on that lies between two others; from is above to where none does.
+// passes returns the part, of 0 to 1, of a way from a place on that lies between two others; from is above to where
+// none does.
 func passes(at, way, lo, hi float64) (from, to float64) {
 	if way > 0 {
 		return max(0, (lo-at)/way), min(1, (hi-at)/way)

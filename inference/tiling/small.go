@@ -15,8 +15,8 @@ func (s *small) takes(other sighting) {
 	}
 }
 
-// dropSpecks removes the groups whose parts do not make a region together. An anomaly model that finds no region in a tile
-// speaks of the tile as a whole: where a part of one turns out to lie there, its word goes to that part.
+// dropSpecks removes the groups whose parts do not make a region together. An anomaly model that finds no region in a
+// tile speaks of the tile as a whole: where a part of one turns out to lie there, its word goes to that part.
 func dropSpecks(all []sighting, gone []bool, score []float64, groups groups) {
 	members := map[int][]int{} // of groups with a small part
 	for i, s := range all {
@@ -57,7 +57,8 @@ func dropWide(all []sighting, gone []bool, score []float64) {
 	}
 }
 
-// enough reports whether parts are as large as a region must be. What several tiles saw counts once, as far as masks tell.
+// enough reports whether parts are as large as a region must be. What several tiles saw counts once, as far as masks
+// tell.
 func enough(all []sighting, parts []int) bool {
 	cells, pixels := 0, 0
 	var masks []window
@@ -74,5 +75,6 @@ func enough(all []sighting, parts []int) bool {
 	if len(masks) == len(parts) && pixels > 0 {
 		size *= float64(united(masks).pixels()) / float64(pixels)
 	}
-	return size+0.5 >= float64(all[parts[0]].least) // tiles divide the picture into cells differently: by half of one, it may be
+	// tiles divide the picture into cells differently: by half of one, it may be
+	return size+0.5 >= float64(all[parts[0]].least)
 }

@@ -21,7 +21,8 @@ const (
 	anomalies = "task: anomaly\noutput: {decoder: anomaly, tensors: {map: o}, min_region: %d}"
 )
 
-// mapSeen returns what a model's decoder makes of maps that show each tile of g as it is: a cell for each pixel, v on a line.
+// mapSeen returns what a model's decoder makes of maps that show each tile of g as it is: a cell for each pixel, v on a
+// line.
 func mapSeen(t interface{ Fatal(...any) }, g Grid, output string, least int, v float32, lines ...line) (said [][]inspection.Candidate, parts [][]decode.Part) {
 	for _, tile := range g.Tiles {
 		text := fmt.Sprintf(output+"\nlabels: [a]\ninputs: [{name: x, layout: NCHW, width: %d, height: %d, color: gray, resize: none}]\n", least, tile.Dx(), tile.Dy())
@@ -84,7 +85,8 @@ func TestTilesLeaveOutTheRegionsThatAWholePictureLeavesOut(t *testing.T) {
 	})
 }
 
-// An anomaly model says of a tile without a region that it holds something. That is said of the region, once there is one.
+// An anomaly model says of a tile without a region that it holds something. That is said of the region, once there is
+// one.
 func TestAnAnomalyInSmallPartsHasItsPlace(t *testing.T) {
 	g, whole := tiledAndWhole(t)
 	scratch := line{20, 50, 130, 50, 2} // over all of the tiles, 128 px in each at the most

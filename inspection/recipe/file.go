@@ -23,11 +23,12 @@ type file struct {
 	proved  int // template whose content is looked at next, by its place among the recipe's
 }
 
-// stamp changes when a recipe's text does, and when its templates do as far as names, sizes and times can tell: see changed.
+// stamp changes when a recipe's text does, and when its templates do as far as names, sizes and times can tell: see
+// changed.
 type stamp [sha256.Size]byte
 
-// stampOf takes the stamp of a recipe file and of the pictures of its reference folder (none when empty). What cannot be
-// looked at is a state like any other: reading it will say why.
+// stampOf takes the stamp of a recipe file and of the pictures of its reference folder (none when empty). What cannot
+// be looked at is a state like any other: reading it will say why.
 func stampOf(path, folder string) stamp {
 	h := sha256.New()
 	add := func(info os.FileInfo, err error) {
@@ -60,12 +61,12 @@ func stampOf(path, folder string) stamp {
 	return stamp(h.Sum(nil))
 }
 
-// provedBytes is how much of a recipe's templates is read at one scan to see whether their content changed. Most have less; larger
-// sets are read in turn.
+// provedBytes is how much of a recipe's templates is read at one scan to see whether their content changed. Most have
+// less; larger sets are read in turn.
 const provedBytes = 4 << 20
 
-// changed reports whether a template of r has another content than when r was read. It looks at some of them, and the next time
-// at others.
+// changed reports whether a template of r has another content than when r was read. It looks at some of them, and the
+// next time at others.
 func (s *file) changed(r *inspection.Recipe) bool {
 	templates := Templates(r)
 	for read, n := 0, 0; n < len(templates) && read < provedBytes; n++ {

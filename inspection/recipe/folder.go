@@ -16,17 +16,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Revisions keeps every revision of every recipe; the store does. Import records the content under its digest and returns
-// the number of the recipe's revision with that content, from 1: the newest one's where the digest is the newest one's
-// (so that importing twice changes nothing), else a new number. It does not keep the slices.
+// Revisions keeps every revision of every recipe; the store does. Import records the content under its digest and
+// returns the number of the recipe's revision with that content, from 1: the newest one's where the digest is the
+// newest one's (so that importing twice changes nothing), else a new number. It does not keep the slices.
 type Revisions interface {
 	Import(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (revision int, err error)
 }
 
-// Folder keeps the recipes of a directory of YAML files in force. Each Scan looks for files that changed. A changed file
-// is read once it has been quiet from one scan to the next, for half a file can be a valid recipe; at the first scan every
-// file is read at once. A file with a fault keeps the revision before it in force, and so does one that was removed: both
-// stand in Status and are logged once.
+// Folder keeps the recipes of a directory of YAML files in force. Each Scan looks for files that changed. A changed
+// file is read once it has been quiet from one scan to the next, for half a file can be a valid recipe; at the first
+// scan every file is read at once. A file with a fault keeps the revision before it in force, and so does one that was
+// removed: both stand in Status and are logged once.
 //
 // One goroutine scans; Recipe, Recipes and Status may be called from any.
 type Folder struct {
@@ -160,8 +160,8 @@ func (f *Folder) Scan(ctx context.Context) ([]Change, error) {
 	return changes, nil
 }
 
-// Withdraw takes a recipe whose file was removed out of force, as if there had never been one: a file that states it again
-// brings it back. One that a file states stays. It is the scanning goroutine's to call.
+// Withdraw takes a recipe whose file was removed out of force, as if there had never been one: a file that states it
+// again brings it back. One that a file states stays. It is the scanning goroutine's to call.
 func (f *Folder) Withdraw(recipe string) {
 	if h, ok := f.holds(recipe); !ok || f.states(h.file, recipe) {
 		return
@@ -234,8 +234,8 @@ func (f *Folder) look(ctx context.Context, name string) *inspection.Recipe {
 	return f.enforce(ctx, name, state, r, data)
 }
 
-// stale reports whether a file that was read has to be read again although it looks the same: a template has another content, or
-// what was wrong may have been mended.
+// stale reports whether a file that was read has to be read again although it looks the same: a template has another
+// content, or what was wrong may have been mended.
 func (f *Folder) stale(name string, state *file) bool {
 	if state.fault != "" && state.rival == "" {
 		return true

@@ -19,10 +19,10 @@ const (
 	MaxTemplatesBytes = 512 << 20 // of all, since they stay in memory
 )
 
-// Load reads a recipe file and the pictures of its reference folder, and returns the YAML beside the recipe so that both
-// can be kept. The folder is relative to the file and may not lead out of the file's directory, neither by ".." nor by a
-// symbolic link; links inside it are followed. Each .png, .jpg and .jpeg in it is a template under its name without the
-// ending; hidden files, other files and folders are left alone.
+// Load reads a recipe file and the pictures of its reference folder, and returns the YAML beside the recipe so that
+// both can be kept. The folder is relative to the file and may not lead out of the file's directory, neither by ".."
+// nor by a symbolic link; links inside it are followed. Each .png, .jpg and .jpeg in it is a template under its name
+// without the ending; hidden files, other files and folders are left alone.
 func Load(path string) (*inspection.Recipe, []byte, error) {
 	r, data, _, err := load(path)
 	return r, data, err

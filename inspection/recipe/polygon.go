@@ -2,8 +2,8 @@ package recipe
 
 import "github.com/assay-vision/assay/inspection"
 
-// maxCoordinate bounds a polygon's coordinates, in pixels: products of differences of such numbers stay exact enough for
-// the rules' sign tests.
+// maxCoordinate bounds a polygon's coordinates, in pixels: products of differences of such numbers stay exact enough
+// for the rules' sign tests.
 const maxCoordinate = 1 << 20
 
 // maxPoints bounds a polygon, for the test of every edge against every other.

@@ -14,8 +14,8 @@ const (
 	minOverlap       = 8
 )
 
-// tiling reads how large pictures are cut. Overlaps of more than half a tile are refused: every place would be looked at
-// three times and more in each direction.
+// tiling reads how large pictures are cut. Overlaps of more than half a tile are refused: every place would be looked
+// at three times and more in each direction.
 func (d *draft) tiling() {
 	n := d.root.fields["tiling"]
 	if n == nil {

@@ -30,8 +30,8 @@ type Model struct {
 // Tensor is an input or output of the main graph.
 type Tensor struct {
 	Name string
-	// Type is the element type as manifests write it (float32, uint8, int64 and so on), or the kind of value where it is no
-	// tensor (sequence, map, optional).
+	// Type is the element type as manifests write it (float32, uint8, int64 and so on), or the kind of value where it
+	// is no tensor (sequence, map, optional).
 	Type string
 	// Shape has -1 where an axis is open. It is nil where the file does not say it, unlike that of a scalar.
 	Shape []int64

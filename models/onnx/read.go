@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Bounds of what is kept of a file, far above what networks have. Reading takes time in proportion to the file, and memory
-// in proportion to these.
+// Bounds of what is kept of a file, far above what networks have. Reading takes time in proportion to the file, and
+// memory in proportion to these.
 const (
 	maxDepth    = 100     // graphs within graphs
 	maxItems    = 1 << 20 // nodes, tensors, axes and metadata entries together
@@ -36,7 +36,8 @@ func Read(data []byte) (*Model, error) {
 	return r.m, nil
 }
 
-// reader reads one file. Its methods take the bytes of a message; field numbers are those of onnx.proto as of ONNX 1.20.
+// reader reads one file. Its methods take the bytes of a message; field numbers are those of onnx.proto as of ONNX
+// 1.20.
 type reader struct {
 	m                    *Model
 	hasGraph             bool

@@ -35,8 +35,8 @@ type Weight struct {
 	Ints   []int64
 }
 
-// Extend returns a copy of an ONNX file with further nodes and weights, and with inputs and outputs of its own. The file's version and
-// operator sets stay. It does not check that the names fit together: what loads the graph does.
+// Extend returns a copy of an ONNX file with further nodes and weights, and with inputs and outputs of its own. The
+// file's version and operator sets stay. It does not check that the names fit together: what loads the graph does.
 func Extend(file []byte, x Extension) ([]byte, error) {
 	graph, err := x.nodes()
 	if err != nil {

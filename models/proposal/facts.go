@@ -162,7 +162,8 @@ func (f *facts) named(names ...string) (out []onnx.Tensor, ok bool) {
 	return out, true
 }
 
-// like reports whether a tensor has as many axes as want, and none that differs. 0 stands for any length, on both sides.
+// like reports whether a tensor has as many axes as want, and none that differs. 0 stands for any length, on both
+// sides.
 func like(t onnx.Tensor, want ...int64) bool {
 	if len(t.Shape) != len(want) {
 		return false

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// names reads class names as exporters write them into metadata: a Python or JSON list of texts, or a dict of them by index. ok
-// is false for anything else, a gap in the indices included.
+// names reads class names as exporters write them into metadata: a Python or JSON list of texts, or a dict of them by
+// index. ok is false for anything else, a gap in the indices included.
 func names(literal string) (names []string, ok bool) {
 	l := scanner{rest: literal}
 	var byIndex map[int]string
@@ -79,8 +79,8 @@ func (l *scanner) next() byte {
 	return c
 }
 
-// closes takes the bracket that ends a collection, or the comma before its item i. A comma may stand before the bracket. What is
-// neither ends the collection too, as bad.
+// closes takes the bracket that ends a collection, or the comma before its item i. A comma may stand before the
+// bracket. What is neither ends the collection too, as bad.
 func (l *scanner) closes(bracket byte, i int) bool {
 	l.blanks()
 	if i > 0 && strings.HasPrefix(l.rest, ",") {

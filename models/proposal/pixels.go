@@ -105,8 +105,8 @@ func (p picture) fields(x pixels) []field {
 	return fs
 }
 
-// forChannels brings colour and sources together with the number of channels, which three for a picture in colour is the usual
-// one.
+// forChannels brings colour and sources together with the number of channels, which three for a picture in colour is
+// the usual one.
 func (p pixels) forChannels(n int) pixels {
 	const pair = "the graph compares pictures: from frame, reference and difference, in the order of its channels"
 	switch n {

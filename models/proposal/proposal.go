@@ -22,8 +22,9 @@ const (
 
 // Field is one value of the manifest with its reason.
 type Field struct {
-	Path     string   `json:"field"`    // as errors of ParseManifest name it, such as inputs[0].width
-	Value    string   `json:"value"`    // as YAML writes it; models.Unstated where the standing is Unknown, or within it
+	Path string `json:"field"` // as errors of ParseManifest name it, such as inputs[0].width
+	// as YAML writes it; models.Unstated where the standing is Unknown, or within it
+	Value    string   `json:"value"`
 	Standing Standing `json:"standing"` // how sure it is
 	Why      string   `json:"why"`      // where it comes from; for what is unknown, what it may be
 }
@@ -50,8 +51,9 @@ func (p *Proposal) With(s Standing) []Field {
 	return slices.DeleteFunc(slices.Clone(p.Fields), func(f Field) bool { return f.Standing != s })
 }
 
-// Propose makes out the manifest of a graph that models.CheckGraph has taken. The error wraps inspection.ErrInvalid: options
-// that the graph contradicts, or a graph that no decoder can serve however its manifest is written. A graph that is not recognised is no error.
+// Propose makes out the manifest of a graph that models.CheckGraph has taken. The error wraps inspection.ErrInvalid:
+// options that the graph contradicts, or a graph that no decoder can serve however its manifest is written. A graph
+// that is not recognised is no error.
 func Propose(m *onnx.Model, o Options) (*Proposal, error) {
 	f, err := gather(m, o)
 	if err != nil {
@@ -295,7 +297,8 @@ func (f *facts) batches(c candidate) field {
 	return known(path, "[1, 2, 4, 8]", "the batch of the graph's input is open; whether outputs follow is tried when the model is loaded")
 }
 
-// labels finds the class names, and how many there are, and holds them against the graph. The error wraps inspection.ErrInvalid.
+// labels finds the class names, and how many there are, and holds them against the graph. The error wraps
+// inspection.ErrInvalid.
 func (f *facts) labels(c candidate) (labels field, n int, err error) {
 	given, from := f.options.Labels, "from --labels"
 	if given == nil && f.ultra.found && c.decoder != "" {
@@ -327,8 +330,8 @@ func (c *candidate) settleBackground(labels int) {
 	}
 }
 
-// askBackground asks which class means nothing. A guess would hide a kind of defect where it is wrong, and only a picture with a
-// known answer tells, so the way to one is named.
+// askBackground asks which class means nothing. A guess would hide a kind of defect where it is wrong, and only a
+// picture with a known answer tells, so the way to one is named.
 func (c candidate) askBackground() field {
 	const path = "background"
 	if c.classes == 0 {

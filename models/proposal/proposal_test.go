@@ -242,8 +242,8 @@ func TestCompleteProposalsParse(t *testing.T) {
 	}
 }
 
-// What would hide a kind of defect where it is wrong is asked for, never guessed: no hint says which class is a background in most
-// models. With a label for every class there is none.
+// What would hide a kind of defect where it is wrong is asked for, never guessed: no hint says which class is a
+// background in most models. With a label for every class there is none.
 func TestABackgroundIsNeverGuessed(t *testing.T) {
 	asked := 0
 	for _, c := range graphs {
@@ -389,8 +389,8 @@ func TestNearMisses(t *testing.T) {
 	}
 }
 
-// TestMetadataTellsExportsApart: with two classes the rows of a transformer are as long as those of an end-to-end export, and
-// as those that it has from 8.4.48 on.
+// TestMetadataTellsExportsApart: with two classes the rows of a transformer are as long as those of an end-to-end
+// export, and as those that it has from 8.4.48 on.
 func TestMetadataTellsExportsApart(t *testing.T) {
 	for _, c := range []struct {
 		meta    map[string]string

@@ -121,8 +121,8 @@ func anyDetector(because string, boxes, scores, labels onnx.Tensor) candidate {
 	return c
 }
 
-// superGradientsRule knows what SuperGradients' export makes of YOLO-NAS and its other detectors. A graph that begins with the
-// preprocessing was joined of several, which its names say.
+// superGradientsRule knows what SuperGradients' export makes of YOLO-NAS and its other detectors. A graph that begins
+// with the preprocessing was joined of several, which its names say.
 func superGradientsRule(f *facts) []candidate {
 	for _, prefix := range []string{"", "graph2_"} {
 		ts, ok := f.named(prefix+"pred_boxes", prefix+"pred_scores", prefix+"pred_classes", prefix+"num_predictions")
@@ -139,8 +139,8 @@ func superGradientsRule(f *facts) []candidate {
 	return nil
 }
 
-// listRule reads one output of boxes, one of scores and one of classes, whatever they are called, where the person who imports says
-// that they are what was found.
+// listRule reads one output of boxes, one of scores and one of classes, whatever they are called, where the person who
+// imports says that they are what was found.
 func listRule(f *facts) []candidate {
 	var boxes, scores, labels, counts []onnx.Tensor
 	for _, t := range f.outputs {

@@ -20,8 +20,8 @@ const (
 
 var oneLabel = assumed("labels", "[anomaly]", "what is found has one name; recipes use it, choose your own")
 
-// anomalibRule knows anomalib 2's exports by the names of their outputs, and 1's by a map beside an unnamed score, or beside the
-// two maps that EfficientAD makes it of.
+// anomalibRule knows anomalib 2's exports by the names of their outputs, and 1's by a map beside an unnamed score, or
+// beside the two maps that EfficientAD makes it of.
 func anomalibRule(f *facts) []candidate {
 	c := candidate{rank: byName, decoder: anomaly, task: models.TaskAnomaly, classes: 1, labels: oneLabel}
 	for _, r := range [][2]string{{"anomaly_map", roleMap}, {"pred_score", roleScore}, {"pred_label", roleLabel}, {"pred_mask", roleMask}} {
@@ -84,7 +84,8 @@ func wholeRule(f *facts) []candidate {
 	switch {
 	case isFloat(out) && len(out.Shape) == 1:
 		return []candidate{anomalib1(byShape, "the only output is a score for each picture, "+say(out), tensor{roleScore, out})}
-	case isFloat(out) && len(out.Shape) == 2 && (out.Shape[0] > 0 || f.first().batch == 0): // else rows of what was found
+	// else rows of what was found
+	case isFloat(out) && len(out.Shape) == 2 && (out.Shape[0] > 0 || f.first().batch == 0):
 		return scoresOfPicture(f, out)
 	case isFloat(out) && len(out.Shape) == 4:
 		return scoresOfPixels(f, out)

@@ -11,10 +11,11 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// YOLO exports have one output of three axes: rows of box and scores for each anchor, or such columns. -seg exports have a
-// second one, the prototypes of masks.
+// YOLO exports have one output of three axes: rows of box and scores for each anchor, or such columns. -seg exports
+// have a second one, the prototypes of masks.
 
-// maxRows is the most rows that an end-to-end export or a transformer has; YOLO grids have more unless the input is tiny.
+// maxRows is the most rows that an end-to-end export or a transformer has; YOLO grids have more unless the input is
+// tiny.
 const maxRows = 1000
 
 // Decoders by the name that manifests have for them.
@@ -133,7 +134,8 @@ func ultralyticsRule(f *facts) []candidate {
 	return cs
 }
 
-// fewQueries is a reading as Ultralytics exports RT-DETR from 8.4.48 on: each row has one class instead of scores for all.
+// fewQueries is a reading as Ultralytics exports RT-DETR from 8.4.48 on: each row has one class instead of scores for
+// all.
 func fewQueries(meta string, r rows) candidate {
 	const family = "Ultralytics RT-DETR"
 	c := yolo(byMetadata, family, yoloEndToEnd, meta+", so [N,K,6] with boxes about their middle", 0, r)
@@ -142,7 +144,8 @@ func fewQueries(meta string, r rows) candidate {
 	return c
 }
 
-// says reports what the metadata say of the kind of export, if they do: exporters before end2end only describe the model.
+// says reports what the metadata say of the kind of export, if they do: exporters before end2end only describe the
+// model.
 func (u ultralytics) says() (endToEnd, transformer bool) {
 	d := strings.ToLower(u.description)
 	return u.endToEnd == "True" || u.nms, u.head == headRTDETR || strings.Contains(d, "rtdetr") || strings.Contains(d, "rt-detr")
@@ -150,7 +153,8 @@ func (u ultralytics) says() (endToEnd, transformer bool) {
 
 const headRTDETR = "RTDETRDecoder"
 
-// The last version that is known to write RT-DETR's scores for all classes, and the first that is known to write one class.
+// The last version that is known to write RT-DETR's scores for all classes, and the first that is known to write one
+// class.
 var lastAllClasses, firstOneClass = []int{8, 4, 45}, []int{8, 4, 48}
 
 // rowsOfRTDETR reports which rows the exporter may write for RT-DETR: with scores for all classes, with one class.

@@ -32,8 +32,8 @@ func (p *Proposal) Manifest(source string) []byte {
 // maxLine is the length in bytes from which a value gets its reason on the line above.
 const maxLine = 100
 
-// write writes the field on a line of its own, and before it the names of the mapping and of the list that it opens: group is
-// the mapping of the field before. It returns this field's.
+// write writes the field on a line of its own, and before it the names of the mapping and of the list that it opens:
+// group is the mapping of the field before. It returns this field's.
 func (f Field) write(b *strings.Builder, group string) string {
 	head, name, nested := strings.Cut(f.Path, ".")
 	if !nested {

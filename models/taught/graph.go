@@ -38,8 +38,8 @@ func (s Size) Places() int { return s.Width / Stride * (s.Height / Stride) }
 // area is about that of the inputs, px.
 const area = 384 * 384
 
-// SizeFor returns the input for pictures of a width for their height: about 384x384 px in these proportions. Longer strips than 8 to 1 are
-// squeezed to that.
+// SizeFor returns the input for pictures of a width for their height: about 384x384 px in these proportions. Longer
+// strips than 8 to 1 are squeezed to that.
 func SizeFor(ratio float64) Size {
 	ratio = min(max(ratio, 1./8), 8)
 	best, least := Size{}, 0.0
@@ -69,7 +69,8 @@ func (m Memory) check() error {
 	return nil
 }
 
-// Describe returns a graph whose output "places", [n, 1, Channels, places], describes each place of a picture by a vector of unit length.
+// Describe returns a graph whose output "places", [n, 1, Channels, places], describes each place of a picture by a
+// vector of unit length.
 func Describe(s Size) ([]byte, error) {
 	return build(s, onnx.Extension{
 		Nodes:   []onnx.Node{{Op: "Reshape", Inputs: []string{"unit", "flat"}, Outputs: []string{PlacesOutput}}},
@@ -78,8 +79,8 @@ func Describe(s Size) ([]byte, error) {
 	})
 }
 
-// Compare returns a graph whose output "nearest", [n, 1, places, pictures], is the cosine between each place and the one of each
-// remembered picture that is most like it.
+// Compare returns a graph whose output "nearest", [n, 1, places, pictures], is the cosine between each place and the
+// one of each remembered picture that is most like it.
 func Compare(s Size, m Memory) ([]byte, error) {
 	if err := m.check(); err != nil {
 		return nil, err
@@ -99,8 +100,9 @@ func Compare(s Size, m Memory) ([]byte, error) {
 	})
 }
 
-// Graph returns the model: "pred_score", [n], and "anomaly_map", [n, 1, height/Stride, width/Stride]. A distance d becomes the score
-// d / (d + threshold): 0.5 at the threshold, and never 1, so that two defects are never alike because both are far off.
+// Graph returns the model: "pred_score", [n], and "anomaly_map", [n, 1, height/Stride, width/Stride]. A distance d
+// becomes the score d / (d + threshold): 0.5 at the threshold, and never 1, so that two defects are never alike because
+// both are far off.
 func Graph(s Size, m Memory, threshold float64) ([]byte, error) {
 	if err := m.check(); err != nil {
 		return nil, err
@@ -112,7 +114,8 @@ func Graph(s Size, m Memory, threshold float64) ([]byte, error) {
 		Nodes: append(recall(),
 			onnx.Node{Op: "ReduceMax", Inputs: []string{"likeness"}, Outputs: []string{"nearest"}, Attributes: last(2)},
 			onnx.Node{Op: "Sub", Inputs: []string{"one", "nearest"}, Outputs: []string{"signed"}},
-			onnx.Node{Op: "Relu", Inputs: []string{"signed"}, Outputs: []string{"distance"}}, // rounding may make a cosine above 1
+			// rounding may make a cosine above 1
+			onnx.Node{Op: "Relu", Inputs: []string{"signed"}, Outputs: []string{"distance"}},
 			onnx.Node{Op: "Add", Inputs: []string{"distance", "threshold"}, Outputs: []string{"distance_and"}},
 			onnx.Node{Op: "Div", Inputs: []string{"distance", "distance_and"}, Outputs: []string{"scores"}},
 			onnx.Node{Op: "Reshape", Inputs: []string{"scores", "as_map"}, Outputs: []string{MapOutput}},
@@ -133,14 +136,15 @@ func Graph(s Size, m Memory, threshold float64) ([]byte, error) {
 	})
 }
 
-// leastThreshold is above what rounding makes of copies of one picture, and far below the distance of any two pictures of a camera.
+// leastThreshold is above what rounding makes of copies of one picture, and far below the distance of any two pictures
+// of a camera.
 const leastThreshold = 1e-4
 
 // Worst is how many of a picture's places its score is the mean of: one of a hundred.
 func Worst(places int) int { return max((places+50)/100, 1) }
 
-// recall compares each place with all that are remembered. The product has a row for each place, because a maximum over neighbours in
-// memory takes half the time of one over a stride.
+// recall compares each place with all that are remembered. The product has a row for each place, because a maximum over
+// neighbours in memory takes half the time of one over a stride.
 func recall() []onnx.Node {
 	return []onnx.Node{
 		{Op: "Reshape", Inputs: []string{"unit", "one_row_a_channel"}, Outputs: []string{"by_channel"}},
@@ -172,7 +176,8 @@ func ints(name string, v ...int64) onnx.Weight {
 	return onnx.Weight{Name: name, Shape: []int{len(v)}, Ints: v}
 }
 
-// build puts x behind the backbone and the description of its places, "unit": each with its neighbours (the mean of 3x3), of unit length.
+// build puts x behind the backbone and the description of its places, "unit": each with its neighbours (the mean of
+// 3x3), of unit length.
 func build(s Size, x onnx.Extension) ([]byte, error) {
 	if s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
 		return nil, fmt.Errorf("%w: an input of %d x %d px: want multiples of %d", inspection.ErrInvalid, s.Width, s.Height, Stride)

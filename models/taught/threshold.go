@@ -5,11 +5,13 @@ import (
 	"slices"
 )
 
-// usual is the share of good pictures that shall score below 0.5. Not all of them: one odd picture among them would then hide most defects.
+// usual is the share of good pictures that shall score below 0.5. Not all of them: one odd picture among them would
+// then hide most defects.
 const usual = 0.9
 
-// Distances says how unlike the good pictures each place of one is. nearest is the output of Compare: for each place, its cosine
-// to the most similar one of each remembered picture. own is which of them is this picture itself, which does not count.
+// Distances says how unlike the good pictures each place of one is. nearest is the output of Compare: for each place,
+// its cosine to the most similar one of each remembered picture. own is which of them is this picture itself, which
+// does not count.
 func Distances(nearest []float32, pictures, own int) []float64 {
 	out := make([]float64, len(nearest)/pictures)
 	for i := range out {

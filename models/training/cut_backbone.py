@@ -16,7 +16,8 @@ import torch
 
 from onnxfile import FLOAT, Graph
 
-# repeats, kernel, stride, expansion, channels out: https://github.com/tensorflow/tpu/tree/master/models/official/efficientnet/lite
+# repeats, kernel, stride, expansion, channels out:
+# https://github.com/tensorflow/tpu/tree/master/models/official/efficientnet/lite
 STAGES = [(1, 3, 1, 1, 16), (2, 3, 2, 6, 24), (2, 5, 2, 6, 40), (3, 3, 2, 6, 80), (3, 5, 1, 6, 112), (4, 5, 2, 6, 192), (1, 3, 1, 6, 320)]
 CUT_AFTER = 5  # stages: the last that has stride 16
 EPSILON = 1e-3  # of the batch normalisations

@@ -12,7 +12,8 @@ from functools import partial
 import torch
 import torch.nn.functional as F
 
-# The least mean change inside a mask, as a part of the brightness that it is held against: below, a person would see nothing.
+# The least mean change inside a mask, as a part of the brightness that it is held against: below, a person would see
+# nothing.
 VISIBLE = 0.05
 # The least area of a defect, px of the canvas.
 AREA = 8

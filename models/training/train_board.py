@@ -91,7 +91,8 @@ def unpack(bits):
     return np.unpackbits(bits).reshape(SIDE, SIDE)
 
 
-# ---- planting: defects on templates of the training part, each of which does to the copper what its class says --------
+# ---- planting: defects on templates of the training part, each of which does to the copper what its class says
+# --------
 
 def blob(rng, radius):
     """A ragged, tilted ellipse as a mask with its centre in the middle."""
@@ -216,7 +217,8 @@ def plant(job):
     return np.packbits(scan(rng, test)), boxes
 
 
-# ---- the data, and what is made of it for a step -----------------------------------------------------------------------
+# ---- the data, and what is made of it for a step
+# -----------------------------------------------------------------------
 
 class Data(torch.utils.data.Dataset):
     """Step k's batch: bytes [n,2,SIDE,SIDE], 0 copper and 255 ground, boxes [n,MOST,5] in px, and which pictures are annotated [n];
@@ -359,7 +361,8 @@ class Steps(torch.utils.data.Sampler):
         return itertools.count(self.first)
 
 
-# ---- the network -------------------------------------------------------------------------------------------------------
+# ---- the network
+# -------------------------------------------------------------------------------------------------------
 
 def conv(i, o, k=3, s=1, p=None, relu=True):
     layers = [nn.Conv2d(i, o, k, s, k // 2 if p is None else p, bias=False), nn.BatchNorm2d(o)]
@@ -483,7 +486,8 @@ class Served(nn.Module):
         return torch.sigmoid(logits) * (logits == top).float() * left, boxes_of(distances)
 
 
-# ---- what is learnt ----------------------------------------------------------------------------------------------------
+# ---- what is learnt
+# ----------------------------------------------------------------------------------------------------
 
 def loss_of(logits, distances, boxes):
     """Focal loss on Gaussian peaks, and GIoU of the nine cells around each centre."""
@@ -541,7 +545,8 @@ def giou(a, b):
     return inter / union.clamp(min=1e-6) - (hull - union) / hull.clamp(min=1e-6)
 
 
-# ---- how good it is ----------------------------------------------------------------------------------------------------
+# ---- how good it is
+# ----------------------------------------------------------------------------------------------------
 
 def detections(served, data, indices, floor=0.01, batch=50):
     """(picture, class, score, box in picture px) of every peak that class-wise suppression at 0.45 leaves. served is what is exported."""
@@ -619,7 +624,8 @@ def judge(served, data, report=print):
     return figures
 
 
-# ---- the run -----------------------------------------------------------------------------------------------------------
+# ---- the run
+# -----------------------------------------------------------------------------------------------------------
 
 def train(args):
     device = torch.device(args.device)

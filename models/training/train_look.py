@@ -41,7 +41,8 @@ EDGE = (SEEN - STRIDE) // 2  # px that a place at the border needs beyond the pi
 WIDE = SIDE + 2 * EDGE
 
 
-# ---- the network -------------------------------------------------------------------------------------------------------
+# ---- the network
+# -------------------------------------------------------------------------------------------------------
 
 class Look(nn.Module):
     """Places [M,2,SEEN,SEEN], 0 copper and 1 ground, tested and template, to logits [M,7]: the classes, and none."""
@@ -94,7 +95,8 @@ def agreed(p, q):
     return yes / (yes + no)
 
 
-# ---- the data ----------------------------------------------------------------------------------------------------------
+# ---- the data
+# ----------------------------------------------------------------------------------------------------------
 
 ANYWHERE = -1  # as a class: somewhere in the picture where nothing is
 
@@ -199,7 +201,8 @@ def marked(first, data, indices, batch=50):
                 yield int(picture), boxes[j, :, y, x].clip(0, SIDE), x * STRIDE + STRIDE // 2, y * STRIDE + STRIDE // 2
 
 
-# ---- the run -----------------------------------------------------------------------------------------------------------
+# ---- the run
+# -----------------------------------------------------------------------------------------------------------
 
 def train(args):
     device = torch.device(args.device)

@@ -20,8 +20,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// patience is how long a node may take for what it does by itself: loading a model, looking at a folder, draining. It is long
-// because a machine may be busy, and no test measures by it.
+// patience is how long a node may take for what it does by itself: loading a model, looking at a folder, draining. It
+// is long because a machine may be busy, and no test measures by it.
 const patience = 10 * time.Minute
 
 // Node is a node that runs in this process. Its methods are called from the test's goroutine.
@@ -54,8 +54,9 @@ func Prepare(t testing.TB, change func(*node.Config)) *Node {
 	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
 	cfg.Recipes.ScanEvery = 20 * time.Millisecond
 	cfg.Listen.GRPC, cfg.Listen.HTTP = "127.0.0.1:0", "127.0.0.1:0"
-	cfg.Images.MinFree = 0                                                     // whatever is free where the tests run
-	cfg.Inference.Measure = 0                                                  // seconds at each start, for a node that answers a few frames
+	cfg.Images.MinFree = 0 // whatever is free where the tests run
+	// seconds at each start, for a node that answers a few frames
+	cfg.Inference.Measure = 0
 	cfg.Cluster.LocalCAFile = filepath.Join(filepath.Dir(dir), "local-ca.pem") // one for all nodes of a test
 	cfg.Log.Level = "debug"
 	if err := os.Mkdir(cfg.Recipes.Dir, 0o750); err != nil {

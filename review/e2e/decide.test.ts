@@ -1,5 +1,5 @@
-// An operator's shift on a demo, in a real browser: every board that is not PASS is decided by keyboard, with an undo and a
-// reload in between; then nothing is open, and the node has the words that were meant.
+// An operator's shift on a demo, in a real browser: every board that is not PASS is decided by keyboard, with an undo
+// and a reload in between; then nothing is open, and the node has the words that were meant.
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Result } from '../src/wire.ts'

@@ -1,4 +1,5 @@
-// Boards of real size: a picture of 128 megapixels comes in tiles, and never are one board's data shown beside another's picture.
+// Boards of real size: a picture of 128 megapixels comes in tiles, and never are one board's data shown beside
+// another's picture.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// Every view of the page, in both languages and themes: it says what is so and what to do next, axe finds nothing, and what is
-// pressed is large enough for a finger. The node behind it is a demo's; the tests change what it answers.
+// Every view of the page, in both languages and themes: it says what is so and what to do next, axe finds nothing, and
+// what is pressed is large enough for a finger. The node behind it is a demo's; the tests change what it answers.
 import { AxeBuilder } from '@axe-core/playwright'
 import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'

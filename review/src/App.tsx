@@ -77,7 +77,8 @@ export function App({ station }: { station: Station }) {
 
   useEffect(() => setDrawing(false), [s.current?.id])
 
-  // The next two boards' pictures are on their way while this one is looked at; of a large one the node has then at least begun.
+  // The next two boards' pictures are on their way while this one is looked at; of a large one the node has then at
+  // least begun.
   const next = s.current && nextOpen(s.queue, s.current.id, b => station.said(b).open)
   const second = next && nextOpen(s.queue, next.id, b => b.id !== s.current?.id && station.said(b).open)
   useEffect(() => {

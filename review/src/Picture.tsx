@@ -3,8 +3,8 @@ import { useEffect, useRef } from 'react'
 import type { Source } from './node.ts'
 import type { Look } from './useLook.ts'
 
-// OpenSeadragon writes a style into the page, which our policy forbids, unless it finds one of this name. It is for a focus that
-// nothing here gets. Of no namespace, the element styles nothing.
+// OpenSeadragon writes a style into the page, which our policy forbids, unless it finds one of this name. It is for a
+// focus that nothing here gets. Of no namespace, the element styles nothing.
 document.head.append(document.createElementNS(null, 'style'))
 document.head.lastElementChild!.setAttribute('data-openseadragon-mobile-css', '')
 

@@ -1,4 +1,5 @@
-// Which key asks for what. Letters go by their place on the keyboard, so they lie under the same fingers in every layout.
+// Which key asks for what. Letters go by their place on the keyboard, so they lie under the same fingers in every
+// layout.
 export type Command =
   | { do: 'false_call' | 'real' | 'inconclusive' | 'judged_good' | 'judged_bad' | 'undo' | 'note' | 'escape' }
   | { do: 'call'; number: number }

@@ -1,5 +1,6 @@
-// Words on their way to the node. A word shows at once and is sent behind the scenes; until the node has it, it is kept in the
-// browser, so that a reload or a node that is away loses none. A word has an id: sent twice it is still one word.
+// Words on their way to the node. A word shows at once and is sent behind the scenes; until the node has it, it is kept
+// in the browser, so that a reload or a node that is away loses none. A word has an id: sent twice it is still one
+// word.
 import { stateOf, type Word } from './board.ts'
 import { Refused, staleStatus, type Node } from './node.ts'
 import type { Result } from './wire.ts'

@@ -1,4 +1,5 @@
-// The same place on other boards: a defect that comes back there is the line's fault and not the board's. Pure functions.
+// The same place on other boards: a defect that comes back there is the line's fault and not the board's. Pure
+// functions.
 import { overlap, toBoard, type Board } from './board.ts'
 import type { Box, Result } from './wire.ts'
 

@@ -1,4 +1,5 @@
-// Where the two pictures lie in their panes: one zoom for both. Pure functions; sizes in CSS pixels, places in picture pixels.
+// Where the two pictures lie in their panes: one zoom for both. Pure functions; sizes in CSS pixels, places in picture
+// pixels.
 import type { Box } from './wire.ts'
 
 export interface Size { width: number; height: number }

@@ -163,7 +163,8 @@ func (c *Conn) Claim(name string) inspection.Conflict {
 	defer r.mu.Unlock()
 	v, now := c.view(name), time.Now()
 	if v.lastSender != c.sender {
-		// Cameras that connect for each image are never there together, but they take turns. A replaced one never returns.
+		// Cameras that connect for each image are never there together, but they take turns. A replaced one never
+		// returns.
 		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool { return now.Sub(at) > conflictMemory })
 		if _, back := v.lastFrame[c.sender]; back {
 			v.rivals, v.together = [2]sender{v.lastSender, c.sender}, now
@@ -211,7 +212,8 @@ func (r *Registry) conflict(v *view, of sender, session string) (conflict inspec
 	}
 	for _, other := range r.claimants(v, of.camera) {
 		switch {
-		case session == "" || other.key.Session == session && other.sender.camera == of.camera: // nobody is here, or itself
+		// nobody is here, or itself
+		case session == "" || other.key.Session == session && other.sender.camera == of.camera:
 		case other.sender != of:
 			conflict, who = max(conflict, inspection.ConflictCamera), append(who, of.String(), other.sender.String())
 		default:

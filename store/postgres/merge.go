@@ -9,9 +9,9 @@ import (
 // OfExistingRow ends an UPDATE that later INSERTs may overtake: it reads and writes one row that is there, and no key.
 const OfExistingRow = " /* of an existing row */"
 
-// mergeInserts turns each run of plain INSERTs into one statement for each table, because the server sets up constraints
-// and indexes once per statement. Rows of one statement keep their order, and none passes a statement of another kind,
-// except one with OfExistingRow.
+// mergeInserts turns each run of plain INSERTs into one statement for each table, because the server sets up
+// constraints and indexes once per statement. Rows of one statement keep their order, and none passes a statement of
+// another kind, except one with OfExistingRow.
 func mergeInserts(queue []*request) (merged []*request) {
 	var run [][]*request // grouped by statement
 	var updates []*request

@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// picturedEvidence: masks come back from everywhere. A heatmap's picture comes with the result that is asked for by its id
-// or key, and a page or a watch, which may hold a thousand, says only where it lies.
+// picturedEvidence: masks come back from everywhere. A heatmap's picture comes with the result that is asked for by its
+// id or key, and a page or a watch, which may hold a thousand, says only where it lies.
 func picturedEvidence(t *testing.T, s Store) {
 	e := Entry(1, inspection.Fail)
 	j := e.Judgement

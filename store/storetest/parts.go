@@ -119,7 +119,8 @@ func runsOfParts(t *testing.T, s Store) {
 	}
 }
 
-// partsInTheirOrder: a camera that sends a frame again after it had measured the part once more does not make the older run the latest.
+// partsInTheirOrder: a camera that sends a frame again after it had measured the part once more does not make the older
+// run the latest.
 func partsInTheirOrder(t *testing.T, s Store) {
 	first := of(shot{station: "S1", serial: "A", run: "1", second: 2, verdict: inspection.Pass})
 	second := of(shot{station: "S1", serial: "A", run: "2", second: 1, verdict: inspection.Fail})
@@ -257,7 +258,8 @@ func allParts(t *rapid.T, s Store, q inspection.PartQuery) (out []inspection.Par
 	return nil
 }
 
-// partChanges: each change comes once in its order, a part that changes again comes again, and one may wait for the next.
+// partChanges: each change comes once in its order, a part that changes again comes again, and one may wait for the
+// next.
 func partChanges(t *testing.T, s Store) {
 	a := of(shot{station: "S1", serial: "A", verdict: inspection.Pass})
 	commit(t, s, a, of(shot{station: "S1", serial: "B", verdict: inspection.Fail}), of(shot{station: "S1", serial: "C", verdict: inspection.Pass}))

@@ -12,8 +12,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// partsAgree: whatever happens in whatever order, and whenever a serial is read, each part is what its frames make of it, each frame is in one part, one run of a
-// serial at a station counts, and a list under any filter holds what passes it.
+// partsAgree: whatever happens in whatever order, and whenever a serial is read, each part is what its frames make of
+// it, each frame is in one part, one run of a serial at a station counts, and a list under any filter holds what passes
+// it.
 func partsAgree(t *testing.T, s Store) {
 	round := 0
 	rapid.Check(t, func(rt *rapid.T) {

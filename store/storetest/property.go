@@ -174,8 +174,8 @@ func foldedAlways(t *testing.T, s Store) {
 	})
 }
 
-// counted reports whether the verdict stands on evidence that only grows. Nothing but a shadow's word is no evidence yet,
-// and an announced PASS counts as UNDETERMINED until the judgement that it announced is recorded.
+// counted reports whether the verdict stands on evidence that only grows. Nothing but a shadow's word is no evidence
+// yet, and an announced PASS counts as UNDETERMINED until the judgement that it announced is recorded.
 func counted(r inspection.Result) bool {
 	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool { return a.Verdict == inspection.Pass }) {
 		return false

@@ -78,7 +78,8 @@ func laterRuns(t *testing.T, s Store) {
 	}
 }
 
-// serialsOfRuns: a frame that comes later under a run id, or to another node, belongs to the part that was given a serial.
+// serialsOfRuns: a frame that comes later under a run id, or to another node, belongs to the part that was given a
+// serial.
 func serialsOfRuns(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
 	top := of(shot{station: "S1", run: "r", view: "top", views: both, verdict: inspection.Pass})
@@ -94,7 +95,8 @@ func serialsOfRuns(t *testing.T, s Store) {
 	}
 }
 
-// wordsOnParts: one word turns a part whose pictures are all there, others are told once, and a missing view stays missing.
+// wordsOnParts: one word turns a part whose pictures are all there, others are told once, and a missing view stays
+// missing.
 func wordsOnParts(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
 	top := of(shot{station: "S1", serial: "A", run: "r", view: "top", views: both, verdict: inspection.Fail})

@@ -91,7 +91,8 @@ func Key(seq uint64) inspection.FrameKey {
 	return inspection.FrameKey{Line: "L1", Station: "S1", Camera: "C1", Session: "01JD0000000000000000000000", Seq: seq}
 }
 
-// Judgement returns what a model may have said, complete in every field; called is the verdict that its defects ask for.
+// Judgement returns what a model may have said, complete in every field; called is the verdict that its defects ask
+// for.
 func Judgement(v inspection.Verdict) inspection.Judgement {
 	j := inspection.Judgement{
 		Verdict: v, Source: inspection.SourceModel,

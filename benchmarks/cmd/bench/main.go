@@ -1,5 +1,5 @@
-// Command bench measures a node against ONNX Runtime alone, prints the table and writes the results. `make bench` builds
-// the nodes and runs it.
+// Command bench measures a node against ONNX Runtime alone, prints the table and writes the results. `make bench`
+// builds the nodes and runs it.
 package main
 
 import (
@@ -72,8 +72,8 @@ func run(ctx context.Context) error {
 	if cfg.Receiver, err = os.Executable(); err != nil {
 		return err
 	}
-	// As a node does: a goroutine that wakes up finds a free slot of Go's scheduler although others are calling C, and Go's
-	// monitor takes nothing from the raw loop.
+	// As a node does: a goroutine that wakes up finds a free slot of Go's scheduler although others are calling C, and
+	// Go's monitor takes nothing from the raw loop.
 	node.Settle(0, slog.New(slog.DiscardHandler))
 	results, err := benchmarks.Run(ctx, cfg)
 	if err != nil {

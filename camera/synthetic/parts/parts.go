@@ -1,6 +1,6 @@
-// Package parts draws pump covers as a colour camera sees them on a belt: a turned disc with six bolts, a bore and a type plate. It is
-// for showing what can be learned from good pictures alone. Bolts are turned at random, and light, place and grain differ from cover to
-// cover, as they do in a plant.
+// Package parts draws pump covers as a colour camera sees them on a belt: a turned disc with six bolts, a bore and a
+// type plate. It is for showing what can be learned from good pictures alone. Bolts are turned at random, and light,
+// place and grain differ from cover to cover, as they do in a plant.
 //
 // It must not know models, recipes or nodes.
 package parts
@@ -105,7 +105,8 @@ func (c cover) at(px, py float64) rgb {
 		belt = rgb{38, 49, 53}
 	}
 	far := math.Hypot(x, y)
-	turned := 168 + 10*math.Sin(far/2.2) + 14*math.Cos(2*math.Atan2(y, x)-0.8) // the marks of the lathe, and how they shine
+	// the marks of the lathe, and how they shine
+	turned := 168 + 10*math.Sin(far/2.2) + 14*math.Cos(2*math.Atan2(y, x)-0.8)
 	v := belt.over(grey(110), rim-far).over(grey(turned), rim-8-far)
 	v = v.over(grey(90), bore+6-far)
 	if c.blocked {

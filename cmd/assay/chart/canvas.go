@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 )
 
-// glyphs holds ASCII 32..126 side by side, each charWidth x charHeight px, black on white: the X11 font misc-fixed 7x13,
-// which is in the public domain, as golang.org/x/image/font/basicfont has it.
+// glyphs holds ASCII 32..126 side by side, each charWidth x charHeight px, black on white: the X11 font misc-fixed
+// 7x13, which is in the public domain, as golang.org/x/image/font/basicfont has it.
 //
 //go:embed font.png
 var glyphs []byte

@@ -80,9 +80,8 @@ func (c *canvas) axes(area image.Rectangle, title, xName, yName string) {
 	c.text(area.Max.X-textWidth(xName), area.Max.Y+24, xName, ink)
 }
 
-// Matrix writes a PNG of counts: a row for each of rows, a column for each of columns, each cell the darker the larger the share
-// of its row. The first columns are the
-// rows again and headed by their numbers, those beyond by their names.
+// Matrix writes a PNG of counts: a row for each of rows, a column for each of columns, each cell the darker the larger
+// the share of its row. The first columns are the rows again and headed by their numbers, those beyond by their names.
 func Matrix(w io.Writer, title string, rows, columns []string, counts [][]int) error {
 	if len(counts) != len(rows) {
 		return fmt.Errorf("%d rows are named and %d given", len(rows), len(counts))

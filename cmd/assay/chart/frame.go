@@ -27,11 +27,12 @@ var (
 	hot      = color.RGBA{0xff, 0x2d, 0x00, 255}
 )
 
-// smallest is the shorter limit of a drawn frame's longer side, px: smaller ones are enlarged, or their text would cover them.
+// smallest is the shorter limit of a drawn frame's longer side, px: smaller ones are enlarged, or their text would
+// cover them.
 const smallest = 640
 
-// Frame writes a frame with what was found on it as PNG. heat, from 0 to 1 for each pixel, lies over it where it is not nil. A
-// frame of less than 640 px is enlarged by a whole number.
+// Frame writes a frame with what was found on it as PNG. heat, from 0 to 1 for each pixel, lies over it where it is not
+// nil. A frame of less than 640 px is enlarged by a whole number.
 func Frame(w io.Writer, frame image.Image, found []Found, heat []float64) error {
 	b := frame.Bounds()
 	long := max(b.Dx(), b.Dy())

@@ -79,7 +79,8 @@ func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*came
 	err = s.Connect(first)
 	waiting.Stop()
 	why := a.notReady(ctx, cfg.Addrs, cfg.Recipe)
-	if there := s.Recipes(); err == nil && why == nil && cfg.Recipe != "" && !slices.Contains(there, cfg.Recipe) { // a camera's credential may not ask for recipes
+	// a camera's credential may not ask for recipes
+	if there := s.Recipes(); err == nil && why == nil && cfg.Recipe != "" && !slices.Contains(there, cfg.Recipe) {
 		why = fmt.Errorf("%w: the node does not have %q; it has: %s", inspection.ErrUnknownRecipe, cfg.Recipe, Dash(strings.Join(there, ", ")))
 	}
 	switch {
@@ -172,7 +173,8 @@ func (a *App) HasJobOrder(ctx context.Context, flags CameraFlags) bool {
 
 // CloseStream ends a stream, waiting at most so long for what is not recorded yet.
 func CloseStream(ctx context.Context, s *camera.Stream, wait time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait) // an interrupt ends the sending, not the recording
+	// an interrupt ends the sending, not the recording
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)
 	defer cancel()
 	return s.Close(ctx)
 }

@@ -55,8 +55,9 @@ func Fit(s string, n int) string {
 
 // Column is one column of a grid.
 type Column struct {
-	Name  string
-	Width int // in characters; where the rows are known beforehand, the most that it may take on a terminal (0: no limit)
+	Name string
+	// in characters; where the rows are known beforehand, the most that it may take on a terminal (0: no limit)
+	Width int
 	Drop  int // on a terminal that is too narrow the column with the highest number goes first; 0 stays
 }
 

@@ -207,7 +207,8 @@ func writeDemoRecipe(dir string, series *synthetic.Series) error {
 // demoStream streams the boards and returns, beside what went wrong, what is not well with the outcome.
 func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (notWellOrNil, err error) {
 	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, func(c *camera.StreamConfig) {
-		c.MaxFrames = runtime.GOMAXPROCS(0) + 1 // one for each core that judges and one on its way; more would only wait
+		// one for each core that judges and one on its way; more would only wait
+		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
 	})
 	if err != nil {
 		return nil, err

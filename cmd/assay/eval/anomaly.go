@@ -44,9 +44,9 @@ type AnomalyReport struct {
 	Unjudged            int    // pictures of which nothing was said: they are in no figure
 }
 
-// EvaluateAnomaly measures how well pictures' scores and heatmaps tell what is not normal from what is. found has an entry
-// for each picture of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a heatmap of
-// every one.
+// EvaluateAnomaly measures how well pictures' scores and heatmaps tell what is not normal from what is. found has an
+// entry for each picture of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a
+// heatmap of every one.
 func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error) {
 	if len(found) == 0 {
 		return AnomalyReport{}, fmt.Errorf("none of %d pictures was judged by the model: there is nothing to measure", len(set.Images))

@@ -17,7 +17,8 @@ type Truth struct {
 	Crowd bool
 }
 
-// Detection is one thing that was found. Called says that the recipe called it a defect, and is used for Called counts alone.
+// Detection is one thing that was found. Called says that the recipe called it a defect, and is used for Called counts
+// alone.
 type Detection struct {
 	Image  int
 	Class  string
@@ -83,10 +84,10 @@ func (r Report) Truths() int {
 // Evaluate computes average precision per class at one IoU threshold.
 //
 // Detections of a class are taken over the whole set by falling score (ties by image, then by the order given). A
-// detection is right if its IoU with a not yet matched truth of its class and image exceeds iou; of several it takes the
-// one that it overlaps most. One that overlaps a crowd region by more than iou of its own area, and no truth, is left out.
-// AP is the area under the precision envelope over recall at every recall that was reached (no 11- or 101-point
-// sampling). iou lies in (0, 1). Detections or truths of a class that is not in classes are an error.
+// detection is right if its IoU with a not yet matched truth of its class and image exceeds iou; of several it takes
+// the one that it overlaps most. One that overlaps a crowd region by more than iou of its own area, and no truth, is
+// left out. AP is the area under the precision envelope over recall at every recall that was reached (no 11- or
+// 101-point sampling). iou lies in (0, 1). Detections or truths of a class that is not in classes are an error.
 func Evaluate(classes []string, truths []Truth, detections []Detection, iou float64) (Report, error) {
 	if !(iou > 0 && iou < 1) {
 		return Report{}, fmt.Errorf("iou %v: give more than 0 and less than 1", iou)
@@ -211,7 +212,8 @@ func match(d Detection, truths []*candidate, iou float64) (hit, ignored bool) {
 	return false, false
 }
 
-// averagePrecision is the area under the precision envelope: at each newly reached recall, the best precision from there on.
+// averagePrecision is the area under the precision envelope: at each newly reached recall, the best precision from
+// there on.
 func averagePrecision(right []bool, truths int) float64 {
 	precision := make([]float64, len(right))
 	hits := 0

@@ -9,13 +9,14 @@ import (
 // Confusion counts pictures by their true and their predicted class.
 type Confusion struct {
 	Classes []string
-	// Counts[t][p] are the pictures of Classes[t] that were taken for Classes[p]; Counts[t][len(Classes)] those for which
-	// nothing was predicted.
+	// Counts[t][p] are the pictures of Classes[t] that were taken for Classes[p]; Counts[t][len(Classes)] those for
+	// which nothing was predicted.
 	Counts [][]int
 }
 
-// NewConfusion counts pairs of true and predicted class; a prediction of "" is none. classes orders the rows and columns, and
-// those that occur neither as truth nor as prediction are left out. A class that it does not list is an error.
+// NewConfusion counts pairs of true and predicted class; a prediction of "" is none. classes orders the rows and
+// columns, and those that occur neither as truth nor as prediction are left out. A class that it does not list is an
+// error.
 func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 	if len(truths) != len(predictions) {
 		return Confusion{}, fmt.Errorf("%d truths and %d predictions: give one for each picture", len(truths), len(predictions))

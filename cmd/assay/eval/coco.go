@@ -72,7 +72,8 @@ func (f *cocoFlag) UnmarshalJSON(b []byte) error {
 }
 
 // ReadCOCO reads a set from its JSON file. Beside COCO's own fields an image may carry "reference" (the key of its
-// template) and "view". What does not fit together is an error that names the entry; the set's notes say what was left out.
+// template) and "view". What does not fit together is an error that names the entry; the set's notes say what was left
+// out.
 func ReadCOCO(name string) (Set, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -111,7 +112,8 @@ func parseCOCO(r io.Reader) (Set, error) {
 	return set, file.truths(&set, categories, images)
 }
 
-// categories adds the classes and returns their names by id. Two ids may have one name: Roboflow lists a project beside its class.
+// categories adds the classes and returns their names by id. Two ids may have one name: Roboflow lists a project beside
+// its class.
 func (file cocoFile) categories(set *Set) (map[cocoID]string, error) {
 	if len(file.Categories) == 0 {
 		return nil, errors.New("categories is empty: a COCO file lists its classes there")
@@ -202,12 +204,13 @@ func some(list []string) string {
 	return strings.Join(list, ", ")
 }
 
-// findPictures brings the file names of a COCO file to where the pictures lie. Tools write the path of their own machine, with
-// its separators, and put the pictures beside the file, into images/, or beside the folder of the file. A picture that is
-// nowhere keeps its name: CheckFiles says so.
+// findPictures brings the file names of a COCO file to where the pictures lie. Tools write the path of their own
+// machine, with its separators, and put the pictures beside the file, into images/, or beside the folder of the file. A
+// picture that is nowhere keeps its name: CheckFiles says so.
 func (s *Set) findPictures(file string) error {
 	folders := []string{".", "images"}
-	if filepath.Base(s.Dir) == "annotations" { // COCO's own form: annotations/instances_val.json, and val/ or images/val/
+	// COCO's own form: annotations/instances_val.json, and val/ or images/val/
+	if filepath.Base(s.Dir) == "annotations" {
 		_, part, _ := strings.Cut(stem(filepath.Base(file)), "_")
 		folders = append(folders, "..", "../images", path.Join("..", part), path.Join("../images", part))
 	}

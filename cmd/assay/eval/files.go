@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/picture"
 )
 
-// CheckFiles looks whether the set's pictures are there, and whether their masks are pictures of their size, so that a run of
-// an hour does not end at the last one. All that is wrong is said at once.
+// CheckFiles looks whether the set's pictures are there, and whether their masks are pictures of their size, so that a
+// run of an hour does not end at the last one. All that is wrong is said at once.
 func (s Set) CheckFiles() error {
 	var errs []error
 	for _, im := range s.Images {

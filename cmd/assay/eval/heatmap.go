@@ -41,8 +41,9 @@ func DecodeHeatmap(h inspection.Heatmap) (*Heatmap, error) {
 // Size is the map's own, in pixels.
 func (m *Heatmap) Size() (width, height int) { return m.width, m.height }
 
-// Scores lays the map over a frame of width x height px: the score at each pixel's centre, row by row, linear between the
-// centres of the map's pixels and constant beyond the outermost. Outside the map's area it is the map's lowest score.
+// Scores lays the map over a frame of width x height px: the score at each pixel's centre, row by row, linear between
+// the centres of the map's pixels and constant beyond the outermost. Outside the map's area it is the map's lowest
+// score.
 func (m *Heatmap) Scores(width, height int) []float64 {
 	scores := make([]float64, width*height)
 	xs := m.taps(width, m.area.X1, m.area.X2, m.width)

@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/picture"
 )
 
-// ReadMask reads a mask, which must be width x height px: row by row, true where it marks a defect. Masks come as black and
-// white, as class numbers and in a palette's colours, so what marks a defect follows from the file, see marked.
+// ReadMask reads a mask, which must be width x height px: row by row, true where it marks a defect. Masks come as black
+// and white, as class numbers and in a palette's colours, so what marks a defect follows from the file, see marked.
 func ReadMask(file string, width, height int) ([]bool, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {

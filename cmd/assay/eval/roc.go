@@ -47,8 +47,8 @@ func NewROC(normal, anomalous []float64) ROC {
 // levels is how many steps of score a Histogram tells apart.
 const levels = 1 << 16
 
-// Histogram counts the pixels of a set by score, in equal steps from the lowest to the highest score there is, so that a
-// set of any size takes the same memory.
+// Histogram counts the pixels of a set by score, in equal steps from the lowest to the highest score there is, so that
+// a set of any size takes the same memory.
 type Histogram struct {
 	low, high         float64
 	normal, anomalous []uint64
@@ -69,7 +69,8 @@ func (h *Histogram) level(score float64) int {
 	return int(min(max((score-h.low)/(h.high-h.low)*levels, 0), levels-1))
 }
 
-// Add counts one picture's pixels: scores row by row, and which of them are anomalous (nil: none). width is the length of a row.
+// Add counts one picture's pixels: scores row by row, and which of them are anomalous (nil: none). width is the length
+// of a row.
 func (h *Histogram) Add(scores []float64, mask []bool, width int) {
 	var region []int32
 	var sizes []int
@@ -104,7 +105,8 @@ func (h *Histogram) Levels() int { return len(h.normal) }
 // Defects is how many separate defects the masks show, pixels that touch at an edge or corner being one.
 func (h *Histogram) Defects() int { return h.defects }
 
-// ROC is the pixels' curve. Scores within one step count as equal: the area of the exact scores lies within err of Area.
+// ROC is the pixels' curve. Scores within one step count as equal: the area of the exact scores lies within err of
+// Area.
 func (h *Histogram) ROC() (r ROC, err float64) {
 	r = ROC{Points: []ROCPoint{{Score: math.Inf(1)}}, Area: math.NaN()}
 	n, a := float64(total(h.normal)), float64(total(h.anomalous))
@@ -130,8 +132,9 @@ func (h *Histogram) ROC() (r ROC, err float64) {
 // proLimit is the share of normal pixels up to which AUPRO looks, as MVTec AD's own evaluation does.
 const proLimit = 0.3
 
-// AUPRO is the mean over all defects of the share of the defect that is found, averaged over the shares of normal pixels
-// from 0 to 0.3 that are taken for defects: small defects count as much as large ones. NaN without defects or normal pixels.
+// AUPRO is the mean over all defects of the share of the defect that is found, averaged over the shares of normal
+// pixels from 0 to 0.3 that are taken for defects: small defects count as much as large ones. NaN without defects or
+// normal pixels.
 func (h *Histogram) AUPRO() float64 {
 	n := float64(total(h.normal))
 	if n == 0 || h.defects == 0 {

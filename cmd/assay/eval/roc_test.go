@@ -73,7 +73,8 @@ func TestROCOfOneSideIsUnknown(t *testing.T) {
 }
 
 func TestAUPROCountsSmallDefectsAsMuchAsLargeOnes(t *testing.T) {
-	// 1 normal row of 0, a defect of 1 pixel that is found before all and one of 3 that never is before a third of the normal.
+	// 1 normal row of 0, a defect of 1 pixel that is found before all and one of 3 that never is before a third of the
+	// normal.
 	h := NewHistogram(0, 1)
 	h.Add([]float64{
 		0.9, 0.2, 0.1, 0.1, 0.1,
@@ -91,7 +92,8 @@ func TestAUPROCountsSmallDefectsAsMuchAsLargeOnes(t *testing.T) {
 }
 
 func TestAUPROEndsWithinAStep(t *testing.T) {
-	// Half of the defect is found before all, the rest with every normal pixel: from 0.5 at 0 straight to 1 at 1, so 0.65 at 0.3.
+	// Half of the defect is found before all, the rest with every normal pixel: from 0.5 at 0 straight to 1 at 1, so
+	// 0.65 at 0.3.
 	h := NewHistogram(0, 1)
 	h.Add([]float64{0.9, 0.5, 0.5, 0.5}, []bool{true, true, false, false}, 4)
 	if got := h.AUPRO(); math.Abs(got-0.575) > 1e-9 {

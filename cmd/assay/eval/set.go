@@ -25,10 +25,11 @@ const (
 
 // Set is pictures with their truth.
 type Set struct {
-	Task    Task
-	Dir     string // the folder to which files are relative
-	Images  []Image
-	Classes []string // Detect: in the order of the file; Classify: folder names; Anomaly: the kinds that are not normal. By name
+	Task   Task
+	Dir    string // the folder to which files are relative
+	Images []Image
+	// Detect: in the order of the file; Classify: folder names; Anomaly: the kinds that are not normal. By name
+	Classes []string
 	Truths  []Truth  // Detect alone. Truth.Image indexes Images
 	Normal  string   // Anomaly alone: the kind that is normal
 	Notes   []string // what was left out of the file or read in another way than it is written, for people
@@ -45,8 +46,8 @@ type Image struct {
 	Mask      string // Anomaly: file of its mask, relative to Set.Dir; empty: there is none
 }
 
-// DefaultNormal lists the folder names that are taken for the normal kind where nobody names it: MVTec AD's, and that of the
-// magnetic tiles.
+// DefaultNormal lists the folder names that are taken for the normal kind where nobody names it: MVTec AD's, and that
+// of the magnetic tiles.
 func DefaultNormal() []string { return []string{"good", "MT_Free"} }
 
 // Masked reports whether the set has masks, without which nothing is known of places.
@@ -54,9 +55,10 @@ func (s Set) Masked() bool {
 	return slices.ContainsFunc(s.Images, func(im Image) bool { return im.Mask != "" })
 }
 
-// Read reads the set at a path: a COCO file, or a folder. A folder is for anomalies where it has MVTec AD's form (test/), a
-// folder of the normal kind or masks, else one for each class; a task other than "" says so. normal names the folder of the
-// normal kind; empty: one of DefaultNormal. What does not fit together is an error that names the file.
+// Read reads the set at a path: a COCO file, or a folder. A folder is for anomalies where it has MVTec AD's form
+// (test/), a folder of the normal kind or masks, else one for each class; a task other than "" says so. normal names
+// the folder of the normal kind; empty: one of DefaultNormal. What does not fit together is an error that names the
+// file.
 func Read(name string, task Task, normal string) (Set, error) {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -147,8 +149,8 @@ func (s Set) checkKinds(kinds []kind, normal string) error {
 	return nil
 }
 
-// readKinds lists the folders below root with their pictures. truth is the folder that has the masks, empty: they lie beside
-// the pictures. Hidden folders and those without a picture are left out.
+// readKinds lists the folders below root with their pictures. truth is the folder that has the masks, empty: they lie
+// beside the pictures. Hidden folders and those without a picture are left out.
 func readKinds(dir fs.FS, root, truth string) ([]kind, error) {
 	entries, err := fs.ReadDir(dir, root)
 	if err != nil {
@@ -184,8 +186,8 @@ func maskOf(name string) (of string, ok bool) {
 	return name[:i], true
 }
 
-// readTruth finds the pictures' masks in a folder of their own, named as the pictures or as maskOf reads. The folder may be
-// missing, but a mask without a picture is an error: its picture would count as one without a defect.
+// readTruth finds the pictures' masks in a folder of their own, named as the pictures or as maskOf reads. The folder
+// may be missing, but a mask without a picture is an error: its picture would count as one without a defect.
 func readTruth(dir fs.FS, folder string, pictures []string) (map[string]string, error) {
 	masks, byStem := map[string]string{}, map[string]string{}
 	for _, p := range pictures {
@@ -211,7 +213,8 @@ func readTruth(dir fs.FS, folder string, pictures []string) (map[string]string, 
 	return masks, nil
 }
 
-// readKind lists one folder. A mask is x_mask.png (or as maskOf reads) beside the picture x.png or x.jpg, or x.png beside x.jpg.
+// readKind lists one folder. A mask is x_mask.png (or as maskOf reads) beside the picture x.png or x.jpg, or x.png
+// beside x.jpg.
 func readKind(dir fs.FS, folder string) (kind, error) {
 	k := kind{name: path.Base(folder), masks: map[string]string{}}
 	entries, err := fs.ReadDir(dir, folder)

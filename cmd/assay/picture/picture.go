@@ -1,5 +1,5 @@
-// Package picture reads pictures as people see them, upright, for programs that are built without OpenCV. What a node makes of
-// them is the node's to say.
+// Package picture reads pictures as people see them, upright, for programs that are built without OpenCV. What a node
+// makes of them is the node's to say.
 package picture
 
 import (

@@ -35,8 +35,8 @@ RESEND = (0.2, 10.0)  # until a frame that was not recorded is sent again
 LEAVE = 1.0  # between two searches for another node, while this one cannot record
 NOTE_AGAIN = 5.0  # until a note that was not acknowledged is sent again
 
-# The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own, for a
-# new stream must not take the connection of one that hangs.
+# The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own,
+# for a new stream must not take the connection of one that hangs.
 OPTIONS = [
     ("grpc.enable_http_proxy", 0),
     ("grpc.use_local_subchannel_pool", 1),

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// A Policy chooses from the arrivals that wait those that a free executor runs now, and the size of their batch. keep are
-// those that go on waiting, later arrivals are put behind them; the others are given up.
+// A Policy chooses from the arrivals that wait those that a free executor runs now, and the size of their batch. keep
+// are those that go on waiting, later arrivals are put behind them; the others are given up.
 type Policy func(d Device, maxBatch int, queue []Arrival, now time.Duration) (run, keep []Arrival, size int)
 
 // waiting is how many arrivals may wait in a simulation; the next is refused.
 const waiting = 1024
 
-// Simulate serves a trace by a policy, batches up to maxBatch. What a policy gives up is not in time, and neither is what
-// finishes after it is due.
+// Simulate serves a trace by a policy, batches up to maxBatch. What a policy gives up is not in time, and neither is
+// what finishes after it is due.
 func Simulate(d Device, p Policy, maxBatch int, trace []Arrival) Result {
 	var res Result
 	for _, a := range trace {
