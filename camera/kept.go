@@ -113,7 +113,7 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 		Serial: o.Frame.Serial, RunID: o.Frame.RunID, Recipe: o.Frame.Recipe, Detail: inspection.CutDetail(err.Error()),
 	}))
 	v := s.termsOf(o.Frame.Recipe).fallback
-	if ownFault(err) {
+	if ownFault(err) && !isLostFrame(err) {
 		v = inspection.Undetermined
 	}
 	switch {

@@ -44,6 +44,10 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Shot, Outcome) e
 	}
 	err := s.feed(running, src, func(shot Shot, t *Ticket) {
 		work.Go(func() {
+			if s.cfg.OnVerdict != nil {
+				o, _ := t.Verdict(context.WithoutCancel(ctx))
+				s.notify(shot, o)
+			}
 			o, _ := t.Settled(context.WithoutCancel(ctx)) // it comes, at the latest when the stream is closed
 			report(shot, o, true)
 		})
@@ -86,13 +90,20 @@ func settle(src Source, shot Shot, recorded bool) error {
 // feed gives the shots of src to the stream until its end or ctx's: sent gets each that was taken, skipped each that
 // was not, and whether the source waits to hear of it.
 func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket), skipped func(Shot, Outcome, bool)) error {
-	for {
+	// A live source hands out what it has queued even after ctx has ended. The limit is for one that never runs empty.
+	for late := 0; late < maxQueued; {
+		if ctx.Err() != nil {
+			late++
+		}
 		shot, err := src.Next(ctx)
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.Is(err, ErrShot):
-			skipped(shot, s.Skip(shot.Frame, reasonNoImage, err), false)
+			if shot.Live {
+				err = lostFrame{err}
+			}
+			skipped(shot, s.notify(shot, s.Skip(shot.Frame, reasonNoImage, err)), false)
 			continue
 		case err != nil && ctx.Err() != nil:
 			return nil
@@ -103,7 +114,7 @@ func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket),
 		shot.Frame.Image.Data.Release()
 		switch {
 		case errors.Is(err, inspection.ErrInvalid):
-			skipped(shot, s.Skip(shot.Frame, reasonInvalid, err), true)
+			skipped(shot, s.notify(shot, s.Skip(shot.Frame, reasonInvalid, err)), true)
 		case err != nil && ctx.Err() != nil:
 			return settle(src, shot, false)
 		case err != nil:
@@ -112,6 +123,7 @@ func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket),
 			sent(shot, ticket)
 		}
 	}
+	return nil
 }
 
 // take sends a shot, in its time or in the node's.
@@ -120,12 +132,19 @@ func (s *Stream) take(ctx context.Context, shot Shot) (*Ticket, error) {
 	if !shot.Due.IsZero() && shot.Due.Before(taken) {
 		taken = shot.Due
 	}
-	if shot.Due.IsZero() {
+	if shot.Due.IsZero() && !shot.Live {
 		if err := s.turn(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return s.send(ctx, shot.Frame, taken, shot.Due)
+	if shot.Live {
+		s.alarm(shot.Frame.Image.Data.Len())
+	}
+	policy := s.cfg.Policy
+	if shot.Live && policy == Block {
+		policy = DropOldest // waiting would delay the verdicts of all later parts, the fallback too
+	}
+	return s.send(ctx, shot.Frame, taken, shot.Due, policy)
 }
 
 // turn waits until a frame that is sent now would go out now: the stream is connected, has a credit, and no frame waits

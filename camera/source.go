@@ -30,6 +30,8 @@ type Shot struct {
 	Name  string    // the file's name, or the place in a film: for people
 	Due   time.Time // when a paced source meant the picture to be there; zero where nothing keeps time
 	Frame inspection.Frame
+	// Live marks a shot, or a gap, of a camera that cannot wait. A Stream never blocks on it, whatever its Policy.
+	Live bool
 
 	// ticket is the source's own, by which Settle knows a shot again: two shots may have one name. 0 is none.
 	mark uint64

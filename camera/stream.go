@@ -44,6 +44,7 @@ type Stream struct {
 	hangs   string
 	unready time.Time // since when nodes were passed over because their model is not warm; zero: none was
 	stats   Stats
+	alarms  liveAlarms
 }
 
 // Stats counts since the start.
@@ -150,11 +151,11 @@ func (s *Stream) Connect(ctx context.Context) error {
 // Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's words break a rule, and it
 // was not taken. ErrClosed: the stream was closed. Else the error is ctx's.
 func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, error) {
-	return s.send(ctx, frame, time.Now().Add(-frame.Age), time.Time{})
+	return s.send(ctx, frame, time.Now().Add(-frame.Age), time.Time{}, s.cfg.Policy)
 }
 
 // send counts latency and deadline from since; zero means from when the stream accepts the frame.
-func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since time.Time) (*Ticket, error) {
+func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since time.Time, policy Policy) (*Ticket, error) {
 	frame, err := s.named(frame)
 	if err != nil {
 		return nil, err
@@ -171,9 +172,9 @@ func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since 
 			return s.never(frame, since, reasonTooLarge, fmt.Errorf("%w: %d bytes, the stream keeps at most %d: raise MaxBytes", inspection.ErrImageTooLarge, size, s.cfg.MaxBytes)), nil
 		case !full:
 			return s.keep(frame, size, taken, since), nil
-		case s.cfg.Policy == DropNewest:
+		case policy == DropNewest:
 			return s.never(frame, since, reasonNewest, errFull), nil
-		case s.cfg.Policy == DropOldest:
+		case policy == DropOldest:
 			s.giveUp(s.oldest(), reasonOldest, errFull)
 		default:
 			if err := s.wait(ctx, 0); err != nil {

@@ -1,0 +1,101 @@
+package camera
+
+import (
+	"log/slog"
+	"sync"
+)
+
+// Live is a Source that follows a camera, which waits for nobody. Its shots have Shot.Live and Shot.Due set. It does
+// not end when the camera is away, and goes on when the camera is back.
+type Live interface {
+	Source
+	// LiveStats may be called from any goroutine, also after Close.
+	LiveStats() LiveStats
+}
+
+// State is the state of the connection to a camera.
+type State string
+
+// The states of a live source.
+const (
+	Connecting State = "connecting" // the first attempt has not ended
+	Streaming  State = "streaming"  // acquisition is on; a triggered camera may still be silent
+	Away       State = "away"       // unreachable or unusable; the source keeps trying
+)
+
+// LiveStats counts since a live source was opened. Each frame of the camera is one of Whole, Incomplete and Missing.
+type LiveStats struct {
+	State  State
+	Detail string // why the camera is away, with the remedy
+
+	Whole      uint64 // frames that arrived intact
+	Incomplete uint64 // frames that arrived cut or damaged
+	Missing    uint64 // frames of which nothing arrived
+	Overflowed uint64 // of Whole: frames dropped because the queue was full
+	Resent     uint64 // packets that the camera sent again
+	Reconnects uint64 // times that the camera came back
+}
+
+// Lost is the number of frames that yielded no image.
+func (s LiveStats) Lost() uint64 { return s.Incomplete + s.Missing + s.Overflowed }
+
+// Monitor keeps the LiveStats of a source and logs each outage once. It is safe for concurrent use.
+type Monitor struct {
+	log *slog.Logger
+
+	mu       sync.Mutex
+	stats    LiveStats
+	streamed bool
+}
+
+// NewMonitor starts in the state Connecting. log should name the camera; nil discards.
+func NewMonitor(log *slog.Logger) *Monitor {
+	if log == nil {
+		log = slog.New(slog.DiscardHandler)
+	}
+	return &Monitor{log: log, stats: LiveStats{State: Connecting}}
+}
+
+// LiveStats returns the current state and counts.
+func (m *Monitor) LiveStats() LiveStats {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.stats
+}
+
+// Count adds the counts of n.
+func (m *Monitor) Count(n LiveStats) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stats.Whole += n.Whole
+	m.stats.Incomplete += n.Incomplete
+	m.stats.Missing += n.Missing
+	m.stats.Overflowed += n.Overflowed
+	m.stats.Resent += n.Resent
+	m.stats.Reconnects += n.Reconnects
+}
+
+// Up notes that the camera streams. After an outage it counts a reconnect.
+func (m *Monitor) Up() {
+	m.mu.Lock()
+	back := m.stats.State == Away
+	if back && m.streamed {
+		m.stats.Reconnects++
+	}
+	m.stats.State, m.stats.Detail, m.streamed = Streaming, "", true
+	m.mu.Unlock()
+	if back {
+		m.log.Warn("camera is back") // at the outage's level: whoever saw it begin sees it end
+	}
+}
+
+// Down notes why the camera does not stream. It may be called after every failed attempt.
+func (m *Monitor) Down(reason error) {
+	m.mu.Lock()
+	known := m.stats.State == Away
+	m.stats.State, m.stats.Detail = Away, reason.Error()
+	m.mu.Unlock()
+	if !known {
+		m.log.Warn("camera is away: parts that pass it now are not inspected", "error", reason)
+	}
+}

@@ -1,0 +1,58 @@
+package camera
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// lostFrame marks the ErrShot of a live camera. Unlike a bad file, the frame cannot be sent again and its part is on
+// the line, so it gets the recipe's fallback.
+type lostFrame struct{ error }
+
+func (l lostFrame) Unwrap() error { return l.error }
+
+// Connected returns nil while the stream has a connection to a node, and otherwise why it has none.
+func (s *Stream) Connected() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.link != nil:
+		return nil
+	case s.lastErr != nil:
+		return s.lastErr
+	}
+	return fmt.Errorf("%w: connecting to %v", inspection.ErrNotReady, s.cfg.Addrs)
+}
+
+// liveAlarms are the conditions that were logged and have not ended.
+type liveAlarms struct{ offline, dropping bool }
+
+// alarm is called before a live frame of size bytes is sent. It logs the start of an outage, and of dropping: the
+// outcomes of the frames show either only when they are settled.
+func (s *Stream) alarm(size int) {
+	s.mu.Lock()
+	was, kept, why := s.alarms, len(s.frames), s.lastErr
+	full := kept >= s.cfg.MaxFrames || s.bytes+int64(size) > s.cfg.MaxBytes
+	now := liveAlarms{offline: s.link == nil && why != nil, dropping: full || was.dropping && kept > 0}
+	s.alarms = now
+	s.mu.Unlock()
+	if now.offline && !was.offline {
+		s.log.Error("no node is connected: parts get the recipe's fallback until one is back", "error", why)
+	}
+	if now.dropping && !was.dropping {
+		s.log.Error("the send buffer is full: frames are dropped and recorded as gaps; check the node", "kept", kept)
+	}
+}
+
+func isLostFrame(err error) bool { return errors.As(err, new(lostFrame)) }
+
+// notify calls OnVerdict and returns o.
+func (s *Stream) notify(shot Shot, o Outcome) Outcome {
+	if s.cfg.OnVerdict != nil {
+		shot.Frame.Image.Data = nil
+		s.cfg.OnVerdict(shot, o)
+	}
+	return o
+}
