@@ -1,3 +1,3 @@
-// Package access knows who may call a node and what for: principals with their roles and lines, and the keys that prove
-// who somebody is. It knows no network and no calls: whoever serves says which right a call needs.
+// Package access authenticates and authorises callers. It manages principals with their roles and lines, API keys, user
+// accounts and sessions. It does not know the network or the API: the server states which right each call needs.
 package access

@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// invitationLife is how long a new node has to join by an invitation.
-const invitationLife = time.Hour
+// invitationTTL is how long a new node has to join by an invitation.
+const invitationTTL = time.Hour
 
-// Invite returns a key by which one new node may join the cluster, once, within an hour. It is kept in memory alone: a
-// node that starts again has invited nobody.
-func (b *Book) Invite() (key string, expires time.Time) {
-	key, expires = newKey(), time.Now().Add(invitationLife)
+// Invite returns a single-use key with which a new node can join the cluster within an hour. It is kept in memory only,
+// so a restart invalidates it.
+func (b *Registry) Invite() (key string, expires time.Time) {
+	key, expires = newKey(), time.Now().Add(invitationTTL)
 	e := newEntry(Key{Principal: Principal{Name: "invitation " + rand.Text()[:8], Role: Invited}, Expires: expires, SHA256: digest(key)})
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.digest[e.SHA256] = e
+	b.byDigest[e.SHA256] = e
 	return key, expires
 }
 
-// Redeem uses an invitation up, and reports whether that was still to do.
-func (b *Book) Redeem(name string) bool {
+// Redeem consumes an invitation, and reports whether it was still unused.
+func (b *Registry) Redeem(name string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for sha, e := range b.digest {
+	for sha, e := range b.byDigest {
 		if e.Role == Invited && e.Name == name {
-			delete(b.digest, sha)
+			delete(b.byDigest, sha)
 			return true
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Key is what a node keeps of a key: not the key itself.
+// Key is the stored metadata and hash of an API key.
 type Key struct {
 	Principal
 	Created time.Time `json:"created"`
@@ -30,25 +30,25 @@ func (k Key) expired() bool { return !k.Expires.IsZero() && !time.Now().Before(k
 // keyKind is the kind of acts on keys; their body is a Key as JSON.
 const keyKind = "key"
 
-// keyPrefix lets people and scanners for leaked secrets see what a key is.
+// keyPrefix makes keys recognisable to people and secret scanners.
 const keyPrefix = "assay_"
 
-// newKey draws a key of 256 random bits.
+// newKey generates a key of 256 random bits.
 func newKey() string {
 	var bits [32]byte
 	_, _ = rand.Read(bits[:]) // never fails
 	return keyPrefix + base64.RawURLEncoding.EncodeToString(bits[:])
 }
 
-// digest is how a key is kept. It has as many random bits as the digest, so nothing slower is needed against guessing.
+// digest hashes a key for storage. Keys have 256 random bits, so a slow hash is not needed.
 func digest(key string) string {
 	sum := sha256.Sum256([]byte(strings.TrimSpace(key)))
 	return hex.EncodeToString(sum[:])
 }
 
-// KeyIn returns the key in an HTTP header authorization: "Bearer KEY", or "Basic" with the key as the password, for
-// programs and browsers that know no more.
-func KeyIn(authorization string) (key string, ok bool) {
+// ParseAuthorization extracts the key from an HTTP Authorization header: "Bearer KEY", or "Basic" with the key as the
+// password.
+func ParseAuthorization(authorization string) (key string, ok bool) {
 	scheme, value, _ := strings.Cut(strings.TrimSpace(authorization), " ")
 	value = strings.TrimSpace(value)
 	switch strings.ToLower(scheme) {

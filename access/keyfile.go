@@ -15,52 +15,52 @@ import (
 // minFileKey is the shortest key that a file may hold, in bytes. It is what 128 random bits take in base64.
 const minFileKey = 22
 
-// fileName is the name of who has the key in a file.
-const fileName = "access.admin_key_file"
+// keyFilePrincipal is the principal name of the admin key file.
+const keyFilePrincipal = "access.admin_key_file"
 
-// FollowKeyFile lets in who has the key that a file holds, as an admin, for as long as it stands there. It looks once a
-// second, until ctx ends.
-func (b *Book) FollowKeyFile(ctx context.Context, path string) {
+// FollowKeyFile accepts the key in a file as an admin key for as long as the file contains it. It polls once a second
+// until ctx ends.
+func (b *Registry) FollowKeyFile(ctx context.Context, path string) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	var in *entry
-	var told string
+	var in *keyEntry
+	var lastLogged string
 	for {
 		key, err := readKeyFile(path)
-		in = b.replace(in, key)
+		in = b.replaceFileKey(in, key)
 		why := ""
 		if err != nil {
 			why = err.Error()
 		}
-		if why != told && why != "" {
-			b.log.Warn("the admin's key file lets nobody in", "reason", why)
+		if why != lastLogged && why != "" {
+			b.log.Warn("the admin key file has no usable key", "reason", why)
 		}
-		told = why
+		lastLogged = why
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			b.replace(in, "")
+			b.replaceFileKey(in, "")
 			return
 		}
 	}
 }
 
-// replace ends the entry of an earlier key of the file, and returns that of the new one: nil where there is none.
-func (b *Book) replace(old *entry, key string) *entry {
+// replaceFileKey invalidates the file's previous key and returns the entry of the new one, or nil.
+func (b *Registry) replaceFileKey(old *keyEntry, key string) *keyEntry {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if old != nil {
 		if key != "" && old.SHA256 == digest(key) {
 			return old
 		}
-		delete(b.digest, old.SHA256)
-		old.end(fmt.Errorf("%w: the key is no longer in the file that %s names", inspection.ErrUnauthenticated, fileName))
+		delete(b.byDigest, old.SHA256)
+		old.cancel(fmt.Errorf("%w: the key is no longer in the file that %s names", inspection.ErrUnauthenticated, keyFilePrincipal))
 	}
-	if key == "" || b.digest[digest(key)] != nil {
+	if key == "" || b.byDigest[digest(key)] != nil {
 		return nil
 	}
-	e := newEntry(Key{Principal: Principal{Name: fileName, Role: Admin}, SHA256: digest(key)})
-	b.digest[e.SHA256] = e
+	e := newEntry(Key{Principal: Principal{Name: keyFilePrincipal, Role: Admin}, SHA256: digest(key)})
+	b.byDigest[e.SHA256] = e
 	return e
 }
 

@@ -9,27 +9,27 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Principal is who calls. The zero value is a stranger, who may nothing.
+// Principal is the identity of a caller. The zero value is anonymous and has no rights.
 type Principal struct {
 	Name string `json:"-"`
 	Role Role   `json:"role"`
-	// Lines are the production lines that he has to do with. Empty: all.
+	// Lines are the production lines that the principal may access. Empty: all.
 	Lines []string `json:"lines,omitempty"`
-	// Station and Camera are those by which a camera must call itself. Empty: any.
+	// Station and Camera restrict the names under which a camera may send frames. Empty: any.
 	Station string `json:"station,omitempty"`
 	Camera  string `json:"camera,omitempty"`
 }
 
-// Sees reports whether results of a line are his to know of.
+// Sees reports whether p may access a line.
 func (p Principal) Sees(line string) bool { return len(p.Lines) == 0 || slices.Contains(p.Lines, line) }
 
-// Check returns ErrForbidden where he may not do what needs a right.
+// Check returns ErrForbidden if p lacks a right, or ErrUnauthenticated if p is also anonymous.
 func (p Principal) Check(right Right) error {
 	if p.Role.May(right) {
 		return nil
 	}
 	if p.Role == "" {
-		return fmt.Errorf("%w: this node wants to know who calls: give a credential that an admin made with 'assay keys create' (assay --as FILE, or the header authorization: Bearer KEY)", inspection.ErrUnauthenticated)
+		return fmt.Errorf("%w: this node requires authentication: give a credential that an admin made with 'assay keys create' (assay --as FILE, or the header authorization: Bearer KEY)", inspection.ErrUnauthenticated)
 	}
 	if right.nodesOnly() {
 		return fmt.Errorf("%w: this call is for the nodes of a cluster: connect over TLS with a certificate for assay://node/NAME", inspection.ErrForbidden)
@@ -37,11 +37,11 @@ func (p Principal) Check(right Right) error {
 	if p.Role == Local {
 		return fmt.Errorf("%w: this is for an admin: ask through control.sock in the node's data directory as the user that the node runs as, or give an admin's credential with --as", inspection.ErrForbidden)
 	}
-	return fmt.Errorf("%w: the role of %s is %s: this needs %s", inspection.ErrForbidden, p.Name, p.Role, join(Having(right)))
+	return fmt.Errorf("%w: the role of %s is %s: this needs %s", inspection.ErrForbidden, p.Name, p.Role, join(RolesWith(right)))
 }
 
-// IsCamera returns ErrForbidden where he may not send frames under the names of a key.
-func (p Principal) IsCamera(k inspection.FrameKey) error {
+// CheckCamera returns ErrForbidden if p may not send frames for the line, station and camera of k.
+func (p Principal) CheckCamera(k inspection.FrameKey) error {
 	switch {
 	case !p.Sees(k.Line):
 		return fmt.Errorf("%w: the credential of %s is for line %s and not for %q: give the one that it names, or ask an admin for another credential", inspection.ErrForbidden, p.Name, strings.Join(p.Lines, ", "), k.Line)
@@ -53,7 +53,7 @@ func (p Principal) IsCamera(k inspection.FrameKey) error {
 	return nil
 }
 
-// Validate returns ErrInvalid where p is nobody for whom a credential can be made.
+// Validate returns ErrInvalid if no credential can be issued for p.
 func (p Principal) Validate() error {
 	if p.Name == "" {
 		return fmt.Errorf("%w: the name is empty: say who gets the credential", inspection.ErrInvalid)
@@ -65,7 +65,7 @@ func (p Principal) Validate() error {
 		return fmt.Errorf("%w: station and camera are for the role camera, not for %s", inspection.ErrInvalid, p.Role)
 	}
 	if (p.Role == Admin || p.Role == Monitor || p.Role == Node) && len(p.Lines) > 0 {
-		return fmt.Errorf("%w: the role %s has to do with the whole node: name no line", inspection.ErrInvalid, p.Role)
+		return fmt.Errorf("%w: the role %s applies to the whole node: name no line", inspection.ErrInvalid, p.Role)
 	}
 	for _, name := range append([]string{p.Name, p.Station, p.Camera}, p.Lines...) {
 		if err := inspection.ValidName("name", name); err != nil {
@@ -83,12 +83,12 @@ func (p Principal) Validate() error {
 
 type callerKey struct{}
 
-// With returns a context of a call by p.
+// With returns a context that carries p as the caller.
 func With(ctx context.Context, p Principal) context.Context {
 	return context.WithValue(ctx, callerKey{}, p)
 }
 
-// Caller returns who calls: a stranger where nobody said.
+// Caller returns the principal in ctx, or the anonymous one.
 func Caller(ctx context.Context) Principal {
 	p, _ := ctx.Value(callerKey{}).(Principal)
 	return p

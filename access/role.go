@@ -8,45 +8,45 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Role is what a principal is to the plant. It decides what he may do.
+// Role determines the rights of a principal.
 type Role string
 
 // The roles that a key may have.
 const (
 	Camera   Role = "camera"   // sends frames
-	Monitor  Role = "monitor"  // watches whether the node is well
-	Viewer   Role = "viewer"   // reads results, pictures, recipes and models
-	MES      Role = "mes"      // reads what a viewer does, for the plant's own records
+	Monitor  Role = "monitor"  // reads node health
+	Viewer   Role = "viewer"   // reads results, images, recipes and models
+	MES      Role = "mes"      // reads like a viewer, and sets job orders and serials
 	Reviewer Role = "reviewer" // decides which defects are real
-	Engineer Role = "engineer" // brings models in and into force
-	Admin    Role = "admin"    // all, and who else may what
+	Engineer Role = "engineer" // uploads and activates models
+	Admin    Role = "admin"    // everything, including credentials
 )
 
 // Roles that no key has.
 const (
-	Local Role = "local" // whoever calls where no credential is asked for: on the node's own machine
+	Local Role = "local" // a caller without a credential on the node's own machine
 	Node  Role = "node"  // another node of the cluster, which its certificate proves
 
-	Invited Role = "invited" // a new node that may join, see Book.Invite
+	Invited Role = "invited" // a new node that may join, see Registry.Invite
 )
 
-// Right is what a call needs. Its zero value is the one that only an admin has, so that a call whose right was
-// forgotten is refused to everybody else.
+// Right is the permission that a call needs. The zero value is admin-only, so a call without a declared right is
+// refused to everybody else.
 type Right uint8
 
 // The rights.
 const (
-	Administer Right = iota // keys
-	Maintain                // profiles of the program, reflection
+	Administer Right = iota // manage credentials
+	Maintain                // use profiling and reflection
 	Inspect                 // send frames
-	Observe                 // how the node and its recipes are
-	Read                    // results, pictures, recipes, models
-	Decide                  // say of a result what is so
-	Assign                  // say what a line makes and which serial a part has, and be told of parts again
-	Manage                  // bring in, activate, measure and remove models
-	Peer                    // have frames judged by this node, as another one
-	Join                    // get what a node of this cluster needs
-	Known                   // hear who he is, whoever he is
+	Observe                 // read the status of the node and its recipes
+	Read                    // results, images, recipes, models
+	Decide                  // record dispositions
+	Assign                  // set job orders and serials, replay webhooks
+	Manage                  // upload, activate, measure and remove models
+	Peer                    // forward frames from another node
+	Join                    // fetch the secrets for joining the cluster
+	Known                   // any authenticated caller
 	Anybody                 // no credential is needed
 )
 
@@ -74,12 +74,12 @@ func (r Role) May(right Right) bool {
 // nodesOnly reports whether only a node's certificate grants a right: verdicts are taken from nobody else.
 func (r Right) nodesOnly() bool { return r == Peer }
 
-// Having returns the roles of keys that have a right.
-func Having(right Right) []Role {
+// RolesWith returns the roles of keys that have a right.
+func RolesWith(right Right) []Role {
 	return slices.DeleteFunc(Roles(), func(r Role) bool { return !r.May(right) })
 }
 
-// ParseRole reads the role of a key. ErrInvalid names those that there are.
+// ParseRole parses the role of a key. The error wraps ErrInvalid and lists the valid roles.
 func ParseRole(s string) (Role, error) {
 	if !slices.Contains(Roles(), Role(s)) {
 		return "", fmt.Errorf("%w: role %q: give one of %s", inspection.ErrInvalid, s, join(Roles()))

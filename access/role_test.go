@@ -56,7 +56,7 @@ func TestPrincipalIsCamera(t *testing.T) {
 		"another station": {access.Principal{Station: "S2"}, false},
 		"another camera":  {access.Principal{Camera: "side"}, false},
 	} {
-		if err := tc.p.IsCamera(key); (err == nil) != tc.is || !tc.is && !errors.Is(err, inspection.ErrForbidden) {
+		if err := tc.p.CheckCamera(key); (err == nil) != tc.is || !tc.is && !errors.Is(err, inspection.ErrForbidden) {
 			t.Errorf("%s: got %v, want allowed %v", name, err, tc.is)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // withAnna runs a test in virtual time, in which a hash takes none.
-func withAnna(t *testing.T, test func(t *testing.T, b *access.Book)) {
+func withAnna(t *testing.T, test func(t *testing.T, b *access.Registry)) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := access.Open(t.Context(), &acts{}, quiet)
 		if err != nil {
@@ -29,7 +29,7 @@ func withAnna(t *testing.T, test func(t *testing.T, b *access.Book)) {
 }
 
 func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
-	withAnna(t, func(t *testing.T, b *access.Book) {
+	withAnna(t, func(t *testing.T, b *access.Registry) {
 		for _, name := range []string{"anna", "nobody"} {
 			began := time.Now()
 			var tries sync.WaitGroup
@@ -45,7 +45,7 @@ func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
 }
 
 func TestALoginFloodWaitsInItsOwnQueue(t *testing.T) {
-	withAnna(t, func(t *testing.T, b *access.Book) {
+	withAnna(t, func(t *testing.T, b *access.Registry) {
 		var flood sync.WaitGroup
 		var refused atomic.Int64
 		for range 50 {

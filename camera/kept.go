@@ -65,7 +65,7 @@ func (s *Stream) answered(k *kept, a inspection.Answer) {
 		s.stats.Recorded++
 		// The line acted on an answer that was not recorded, and it was another node, or the same after a restart, that
 		// recorded a milder one.
-		if k.outcome.Verdict.MoreCareful(a.Verdict) && s.notes.open[k.frame.Key.Seq] == nil && !k.outcome.FellBack {
+		if k.outcome.Verdict.StricterThan(a.Verdict) && s.notes.open[k.frame.Key.Seq] == nil && !k.outcome.FellBack {
 			s.announce(k.Ticket)
 		}
 		if k.refusals > 0 { // recording works again, and a frame that comes late would spoil its part's next run
@@ -110,7 +110,7 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 	seq := o.Frame.Key.Seq
 	s.forget(s.notes.drop(inspection.Drop{
 		Key: s.key, First: seq, Last: seq, Reason: reason, Simulated: o.Frame.Simulated, At: time.Now(),
-		Serial: o.Frame.Serial, RunID: o.Frame.RunID, Recipe: o.Frame.Recipe, Detail: inspection.CutDetail(err.Error()),
+		Serial: o.Frame.Serial, RunID: o.Frame.RunID, Recipe: o.Frame.Recipe, Detail: inspection.TruncateDetail(err.Error()),
 	}))
 	v := s.termsOf(o.Frame.Recipe).fallback
 	if ownFault(err) && !isLostFrame(err) {
@@ -121,7 +121,7 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 		s.stats.FellBack++
 		s.announce(t)
 	// the gap alone says less
-	case o.Verdict.MoreCareful(inspection.Undetermined) && s.notes.open[o.Frame.Key.Seq] == nil:
+	case o.Verdict.StricterThan(inspection.Undetermined) && s.notes.open[o.Frame.Key.Seq] == nil:
 		s.announce(t)
 	}
 	close(t.settled)

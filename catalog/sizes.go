@@ -34,7 +34,7 @@ func (s *sizes) record(recipe, view string, f *inspection.ImageFacts) {
 
 // advice says what to write where a recipe's pixels have no size of picture; empty where they have.
 func (s *sizes) advice(r *inspection.Recipe) string {
-	views := r.Unsized()
+	views := r.UnsizedViews()
 	if len(views) == 0 || s == nil {
 		return ""
 	}
@@ -47,9 +47,9 @@ func (s *sizes) advice(r *inspection.Recipe) string {
 	maps.Copy(line, s.seen[r.Name])
 	write := "state image.size, the width and height of the pictures that they were measured on"
 	if len(s.seen[r.Name]) > 0 {
-		write = "if they were measured on pictures as the last frames, " + r.WriteSize(line)
+		write = "if they were measured on pictures as the last frames, " + r.SizeHint(line)
 	}
-	return fmt.Sprintf("none of its frames can PASS: it does not say for which size of picture its %s hold: %s", strings.Join(r.InPixels(views[0]), ", "), write)
+	return fmt.Sprintf("none of its frames can PASS: it does not say for which size of picture its %s hold: %s", strings.Join(r.PixelSettings(views[0]), ", "), write)
 }
 
 // sizeHistory is how many results are looked through for the sizes of earlier frames.
@@ -59,7 +59,7 @@ const sizeHistory = 1000
 func (c *Catalog) loadSizes(ctx context.Context, next []candidate) {
 	wanted := map[string]bool{}
 	for _, n := range next {
-		if len(n.recipe.Unsized()) > 0 {
+		if len(n.recipe.UnsizedViews()) > 0 {
 			wanted[n.recipe.Name] = true
 		}
 	}

@@ -37,7 +37,7 @@ func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspecti
 		job.Recipe, job.Model = r, model
 	}
 	j, err := p.Inspector.Inspect(ctx, job)
-	if err == nil && job.Recipe != nil && len(job.Recipe.Unsized()) > 0 {
+	if err == nil && job.Recipe != nil && len(job.Recipe.UnsizedViews()) > 0 {
 		p.catalog.sizes.record(job.Recipe.Name, job.Frame.View, j.Facts)
 	}
 	return j, err

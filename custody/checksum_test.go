@@ -70,7 +70,7 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 	})
 }
 
-// A record that knows of no picture is answered from, whatever comes; that of an empty image knows its checksum.
+// A record that knows of no image is answered from, whatever comes; that of an empty image knows its checksum.
 func TestRecordWithoutAChecksum(t *testing.T) {
 	onBench(t, after(0, inspection.Fail), nil, func(t *testing.T, b *bench) {
 		for seq, c := range map[uint64]struct {

@@ -7,11 +7,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// alarm rings once, or never.
+// alarm is a pooled one-shot timer. The zero value never fires.
 type alarm struct {
 	c     <-chan time.Time
 	timer *time.Timer
-	pool  *sync.Pool // of timers that are stopped: each frame needs two, and a new one costs half a kB
+	pool  *sync.Pool // stopped timers: each frame needs two, and a new one allocates 500 bytes
 }
 
 func (d *Desk) alarmAt(t time.Time) alarm {
@@ -27,7 +27,7 @@ func (d *Desk) alarmAt(t time.Time) alarm {
 	return alarm{c: timer.C, timer: timer, pool: &d.timers}
 }
 
-// stop must be called once, when nobody listens any more.
+// stop returns the timer to the pool. Call it once, after the last receive from c.
 func (a alarm) stop() {
 	if a.timer != nil {
 		a.timer.Stop()
@@ -35,17 +35,16 @@ func (a alarm) stop() {
 	}
 }
 
-// recordWait is the least time that the reply to a frame that came too late waits for the record.
+// recordWait is the minimum time that a frame which arrived after its deadline waits for its commit.
 const recordWait = time.Second
 
-// replyAlarm rings when the reply must leave: the deadline less the way out. No gate waits for the reply to a frame
-// whose deadline had passed when it came. The camera only wants to know that it is recorded, or else it sends it again:
-// it gets the time of a frame that is not late.
+// replyAlarm fires when the reply must be sent: at the deadline minus the reply margin. A frame that arrives after its
+// deadline gets a full budget. No gate waits for it, and the camera resends it until it is recorded.
 func (d *Desk) replyAlarm(job inspection.Job) alarm {
 	switch {
 	case job.Deadline.IsZero():
 		return alarm{}
-	case time.Until(job.Deadline) > time.Microsecond: // a budget that was used up on its way comes as a nanosecond
+	case time.Until(job.Deadline) > time.Microsecond: // a budget that expired in transit arrives as one nanosecond
 		return d.alarmAt(job.Deadline.Add(-d.margin(job)))
 	case job.Recipe == nil:
 		return d.alarmAt(time.Now().Add(recordWait))
@@ -59,23 +58,22 @@ func (d *Desk) margin(job inspection.Job) time.Duration {
 	return min(d.cfg.ReplyMargin, max(0, time.Until(job.Deadline)/4))
 }
 
-// decideBy is when the desk stops waiting for the engine: the reply deadline less the measured 70th percentile of a
-// commit, but never so early that the engine has less than half of what is left. Zero means never. A larger reserve
-// would give up more frames than it gets recorded: few are judged just then, and the median commit takes a tenth of the
-// 99th percentile.
+// decideBy returns when the desk stops waiting for the engine: the reply deadline minus the p70 commit latency. The
+// engine always gets at least half of the remaining time. Zero means never. A larger reserve would abandon more frames
+// than it saves: few finish that late, and the median commit takes a tenth of the p99.
 func (d *Desk) decideBy(job inspection.Job) time.Time {
 	if job.Deadline.IsZero() {
 		return time.Time{}
 	}
 	last := job.Deadline.Add(-d.margin(job))
-	return last.Add(-min(d.reserve.p70(), max(0, time.Until(last)/2)))
+	return last.Add(-min(d.latency.p70(), max(0, time.Until(last)/2)))
 }
 
-// commitBy is until when the commit of a frame's answer may be delayed: the reply deadline less the measured 99th
-// percentile of a commit that is not. Zero means that nobody waits.
+// commitBy returns how long a frame's commit may be delayed: until the reply deadline minus the p99 commit latency.
+// Zero means no limit.
 func (d *Desk) commitBy(job inspection.Job) time.Time {
 	if job.Deadline.IsZero() {
 		return time.Time{}
 	}
-	return job.Deadline.Add(-d.margin(job) - d.reserve.p99())
+	return job.Deadline.Add(-d.margin(job) - d.latency.p99())
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Config bounds the desk and sets its clock.
+// Config holds the limits and timing of a Desk.
 type Config struct {
 	// Now dates results. nil means time.Now.
 	Now func() time.Time
@@ -18,40 +18,40 @@ type Config struct {
 	// Beyond it a frame is not judged, its image is shed, and it is recorded as the recipe's fallback with reason
 	// OVERLOADED.
 	InFlight int
-	// PoisonAttempts is the delivery, counted from 1, from which on a frame without a record is not judged any more.
+	// PoisonAttempts is the delivery attempt, counted from 1, at which an unrecorded frame is no longer judged.
 	PoisonAttempts int
-	// CommitGroup is the most entries of one commit.
+	// CommitGroup is the maximum number of entries in one commit.
 	CommitGroup int
-	// CommitSpacing is how soon after a commit began the next one may begin, while at least twice as many frames are
-	// being judged as wait for it, or Busy: so that groups do not fall apart into many small commits. Nobody waits for
-	// it longer than their deadline allows, and a frame alone never does. 0: none.
+	// CommitSpacing is the minimum interval between commit starts under load, which keeps group commits large. It
+	// applies while the frames being judged number at least Busy, or twice those waiting for the commit. It never
+	// delays a frame beyond its deadline, or a lone frame. 0: none.
 	CommitSpacing time.Duration
-	// Busy is how many frames must be judged at the same time to keep all processors at work: then nothing stands still
-	// for want of the frames that cameras send only after an answer. 0: no number is enough.
+	// Busy is the number of concurrent frames that saturates all processors. From there on, delaying answers does not
+	// leave the engine idle. 0: never saturated.
 	Busy int
 	// CommitQueue is how many writes may wait for the commit before theirs. Beyond it nothing can be recorded in time,
 	// and frames are answered by the fallback with recorded=false at once.
 	CommitQueue int
-	// Unrecorded is how many frames that were answered without a record are remembered, so that what the line was told
-	// is recorded when they come again. About 300 bytes each. Beyond it the oldest is forgotten.
+	// Unrecorded is how many unrecorded answers are cached, to be recorded when their frames are resent. Each takes
+	// about 300 bytes. The oldest is evicted first.
 	Unrecorded int
-	// CommitReserve is what a commit is taken to last, until the first eight were measured: a local disk takes one or
-	// two milliseconds, a rotating one ten to thirty.
+	// CommitReserve is the assumed commit latency until eight commits were measured. An SSD takes 1 to 2 ms, a rotating
+	// disk 10 to 30 ms.
 	CommitReserve time.Duration
-	// ReplyMargin is how long before the deadline the last reply leaves the desk, for its way out of the node. 0: none.
+	// ReplyMargin is how long before the deadline the desk replies at the latest, to allow for sending. 0: none.
 	ReplyMargin time.Duration
-	// KeepSimulated keeps the images of simulated frames as if they were real. False: none of them but poison.
+	// KeepSimulated keeps the images of simulated frames like real ones. If false, only poison frames are kept.
 	KeepSimulated bool
 }
 
-// Default returns the configuration that we would deploy.
+// Default returns the production configuration.
 func Default() Config {
 	return Config{
 		InFlight:       1024,
 		PoisonAttempts: 3,
 		CommitGroup:    256,
 		CommitSpacing:  15 * time.Millisecond,
-		Busy:           2 * runtime.NumCPU(), // one that runs and the next for each
+		Busy:           2 * runtime.NumCPU(), // one running and one queued frame per processor
 		CommitQueue:    4096,
 		Unrecorded:     16384,
 		CommitReserve:  10 * time.Millisecond,

@@ -11,24 +11,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
 )
 
 // Store is what the desk needs of the store.
 type Store interface {
-	// Commit writes all entries or none, in their order, and returns when they are on disk. A new result whose key is
-	// recorded already must not become a second one: a commit that was reported as failed may have happened.
-	// ErrDiskFull means that nothing can be recorded until space is back. The slice is lent for the call.
+	// Commit writes all entries in order, atomically, and returns when they are durable. It must be idempotent per key,
+	// because a commit that was reported as failed may have succeeded. ErrDiskFull means that nothing can be recorded
+	// until space is freed. It must not retain the slice.
 	Commit(ctx context.Context, entries []inspection.Entry) error
-	// Lookup returns the recorded result of a key, or an error that wraps inspection.ErrNotFound where its frame has
-	// still to be judged; the result beside that error holds what was announced or said of the key before.
+	// Lookup returns the recorded result of a key. If the frame has yet to be judged, it returns inspection.ErrNotFound
+	// together with the key's earlier announcements and dispositions.
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
-	// LastImage returns the XXH128 of the last picture that was recorded of a key's camera, whatever the session; empty
-	// where there is none.
-	LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error)
+	frozen.Store
 }
 
-// Picture is an image that is to be kept, after its result was recorded with ImagePending.
-type Picture struct {
+// PendingImage is an image that is to be kept, after its result was recorded with ImagePending.
+type PendingImage struct {
 	ID        inspection.ResultID
 	Key       inspection.FrameKey
 	Received  time.Time // wall clock, as in the result
@@ -38,16 +37,16 @@ type Picture struct {
 	Data      *inspection.Buffer
 }
 
-// Images takes the pictures that the desk decided to keep. Keep must return at once; the bytes are lent for the call,
-// and whoever uses them later takes a reference.
+// Images stores the images that the desk decided to keep. Keep must not block, and must take a reference if it uses the
+// bytes after it returns.
 type Images interface {
-	Keep(p Picture)
+	Keep(p PendingImage)
 }
 
 // abortGrace is how long Close waits for the engine, then for the store, once it has aborted it.
 const abortGrace = time.Second
 
-// Desk takes frames into custody. It is safe for concurrent use.
+// Desk coordinates each frame from receipt to its recorded answer. It is safe for concurrent use.
 type Desk struct {
 	cfg    Config
 	engine inspection.Inspector
@@ -57,14 +56,14 @@ type Desk struct {
 	m      *metrics
 
 	writer    *writer
-	reserve   *reserve
-	announced *ledger
+	latency   *commitLatency
+	announced *announcementCache
 	retention *retention
-	frozen    frozen
+	baseline  *frozen.Baseline
 	timers    sync.Pool // see alarm
 
-	judging context.Context // the engine's; ends when Close gives up waiting
-	storing context.Context // the store's; ends when Close gives up what was not recorded by then
+	judging context.Context // for the engine; cancelled when Close stops waiting
+	storing context.Context // for the store; cancelled after judging
 	abort   [2]context.CancelFunc
 	work    sync.WaitGroup // in-flight frames, which the writer must outlive
 
@@ -91,25 +90,25 @@ func New(cfg Config, engine inspection.Inspector, store Store, images Images, lo
 	}
 	d := &Desk{
 		cfg: cfg, engine: engine, store: store, images: images, log: log, m: newMetrics(reg),
-		reserve: newReserve(cfg.CommitReserve), announced: newLedger(cfg.Unrecorded), retention: newRetention(cfg.KeepSimulated),
-		frozen: frozen{store: store, before: map[camera]string{}},
-		frames: map[inspection.FrameKey]*inFlight{},
+		latency: newCommitLatency(cfg.CommitReserve), announced: newAnnouncementCache(cfg.Unrecorded), retention: newRetention(cfg.KeepSimulated),
+		baseline: frozen.NewBaseline(store),
+		frames:   map[inspection.FrameKey]*inFlight{},
 	}
 	d.judging, d.abort[0] = context.WithCancel(context.Background())
 	d.storing, d.abort[1] = context.WithCancel(context.Background())
-	d.writer = newWriter(d.storing, cfg, store, d.reserve, log, d.m)
+	d.writer = newWriter(d.storing, cfg, store, d.latency, log, d.m)
 	return d, nil
 }
 
-// Inspect takes the job's frame into custody and returns its answer, by job.Deadline whatever engine and store do. The
-// same key with the same image joins the frame in flight or is answered from the record. The image bytes are the
-// caller's; the desk takes its own reference.
+// Inspect returns the answer for a frame by job.Deadline, even if the engine or the store hangs. A redelivery with the
+// same key and image joins the in-flight frame or is answered from the record. The desk takes its own reference to the
+// image.
 //
-// An error means that there is no answer: the frame's identity breaks a rule (ErrInvalid: nothing can be recorded under
-// it), the desk is closed (ErrClosed), or ctx ended, which stops the waiting and not the frame.
+// An error means that there is no answer: ErrInvalid for invalid frame metadata, ErrClosed after Close, or the cause of
+// ctx. Cancelling ctx stops the wait; the frame is still judged and recorded.
 func (d *Desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 	if err := job.Frame.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
-		return inspection.Answer{}, err // the answer names the frame beside it
+		return inspection.Answer{}, err // the reply to the camera names the frame
 	}
 	if job.Received.IsZero() {
 		job.Received = time.Now()
@@ -121,18 +120,18 @@ func (d *Desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answ
 		f, joined, err := d.admit(job, sum)
 		switch {
 		case errors.Is(err, inspection.ErrOverloaded):
-			return d.unrecorded(job, d.fallback(job, inspection.ReasonOverloaded, err.Error())), nil
+			return d.answerUnrecorded(job, d.fallback(job, inspection.ReasonOverloaded, err.Error())), nil
 		case err != nil:
 			return inspection.Answer{}, err
 		case f.xxh128 == sum:
 			return d.await(ctx, f, job, joined, due)
 		}
-		// Another picture is in flight under this key. Whether this one is a conflict or the first to be recorded is
+		// Another image is in flight under this key. Whether this one is a conflict or the first to be recorded is
 		// known when that one has ended.
 		select {
 		case <-f.done:
 		case <-due.c:
-			return d.unrecorded(job, d.rule(job, inspection.ReasonConflict, "another image is in flight under the same key")), nil
+			return d.answerUnrecorded(job, d.rule(job, inspection.ReasonConflict, "another image is in flight under the same key")), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, context.Cause(ctx)
 		}
@@ -162,38 +161,38 @@ func (d *Desk) admit(job inspection.Job, sum string) (f *inFlight, joined bool, 
 	return f, false, nil
 }
 
-// await waits for an in-flight frame's end, no longer than until the reply deadline. What then leaves unrecorded is
-// told to the in-flight frame, which records it beside the judgement.
+// await waits for an in-flight frame until the reply deadline. If that passes, it returns a fallback and attaches it to
+// the frame, to be recorded with the judgement.
 func (d *Desk) await(ctx context.Context, f *inFlight, job inspection.Job, joined bool, due alarm) (inspection.Answer, error) {
 	select {
 	case <-f.done:
 	case <-due.c:
-		answer := unrecordedAnswer(job, d.fallback(job, f.reason(), "no record by the deadline"), f.known()...)
+		answer := unrecordedAnswer(job, d.fallback(job, f.reason(), "no record by the deadline"), f.pendingVerdict()...)
 		if f.announce(announcement(answer)) {
-			d.answered(job, answer)
+			d.observeAnswer(job, answer)
 			return answer, nil
 		}
-		<-f.done // it ended in this moment: its answer is the better one
+		<-f.done // it has just finished, so use its answer
 	case <-ctx.Done():
 		return inspection.Answer{}, context.Cause(ctx)
 	}
 	if f.err != nil {
-		return d.unrecorded(job, d.fallback(job, inspection.ReasonNotRecorded, f.err.Error()), f.known()...), nil
+		return d.answerUnrecorded(job, d.fallback(job, inspection.ReasonNotRecorded, f.err.Error()), f.pendingVerdict()...), nil
 	}
 	answer := f.answer
 	if joined {
 		answer.Repeated = true
 	}
-	d.answered(job, answer)
+	d.observeAnswer(job, answer)
 	return answer, nil
 }
 
-// unrecorded answers a frame that is not in flight any more, or never was. What the line is told by it is remembered
-// and recorded when the camera sends the frame again.
-func (d *Desk) unrecorded(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
+// answerUnrecorded answers a frame that is not in flight. The answer is cached, and recorded when the camera resends
+// the frame.
+func (d *Desk) answerUnrecorded(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
 	answer := unrecordedAnswer(job, j, known...)
 	d.remember(job.Frame.Key, announcement(answer))
-	d.answered(job, answer)
+	d.observeAnswer(job, answer)
 	return answer
 }
 
@@ -201,8 +200,8 @@ func (d *Desk) remember(key inspection.FrameKey, as ...inspection.Announcement) 
 	d.m.forgotten.Add(float64(d.announced.add(key, as...)))
 }
 
-// answered counts one answer that leaves the desk.
-func (d *Desk) answered(job inspection.Job, a inspection.Answer) {
+// observeAnswer updates the metrics for one answer.
+func (d *Desk) observeAnswer(job inspection.Job, a inspection.Answer) {
 	if !a.Recorded {
 		d.m.unrecorded.WithLabelValues(string(a.Effect.Reason)).Inc()
 	}
@@ -216,8 +215,8 @@ func (d *Desk) answered(job inspection.Job, a inspection.Answer) {
 	}
 }
 
-// Announce records what the camera itself told the gate for a frame, and returns when it is on disk. simulated says
-// which side of the wall it belongs to, should it come before its frame.
+// Announce durably records the fallback verdict that a camera itself sent to the gate. simulated classifies the result
+// if the announcement arrives before its frame.
 func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspection.Announcement, simulated bool) error {
 	if err := key.Validate(); err != nil {
 		return fmt.Errorf("record announcement of %s: %w", key, err)
@@ -228,7 +227,7 @@ func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspecti
 	return d.commitEntry(ctx, "announcement", inspection.Entry{Key: key, Announcement: &a, Simulated: simulated})
 }
 
-// Drop records frames that the camera gave up or never sent, and returns when that is on disk.
+// Drop durably records frames that the camera discarded or never sent.
 func (d *Desk) Drop(ctx context.Context, drop inspection.Drop) error {
 	key := drop.Key
 	key.Seq = drop.First
@@ -238,7 +237,7 @@ func (d *Desk) Drop(ctx context.Context, drop inspection.Drop) error {
 	return d.commitEntry(ctx, "drop", inspection.Entry{Key: key, Drop: &drop, Simulated: drop.Simulated})
 }
 
-// commitEntry commits one entry that is no answer.
+// commitEntry commits an announcement or a drop.
 func (d *Desk) commitEntry(ctx context.Context, what string, e inspection.Entry) error {
 	w, err := d.writer.submit([]inspection.Entry{e}, time.Time{})
 	if err != nil {
@@ -282,8 +281,8 @@ func (d *Desk) Close(ctx context.Context) error {
 		case <-time.After(abortGrace):
 		}
 	}
-	d.log.Error("the desk was stopped before it was drained; cameras will send again what was not recorded")
-	return fmt.Errorf("drain the desk: %w", context.Cause(ctx))
+	d.log.Error("stopped with frames in flight; cameras will resend those that were not recorded")
+	return fmt.Errorf("finish in-flight frames: %w", context.Cause(ctx))
 }
 
 // DiskRefused reports when the disk last refused a commit, unless one has succeeded since.

@@ -1,11 +1,10 @@
-// Package custody is the desk of a node: it takes a frame in, joins repeats of it, keeps the clock, commits the answer,
-// then replies.
+// Package custody is responsible for a frame from its receipt until its verdict is recorded. Its coordinator, Desk,
+// deduplicates redeliveries, enforces the deadline, commits the answer and then replies.
 //
-// A frame that the desk took belongs to the desk: the caller may go away, the frame is judged and recorded all the
-// same. A model's verdict leaves only after its commit came back; what leaves first is a fallback, marked as not
-// recorded, and is recorded as an announcement as soon as the store works, so that the effective verdict knows of it.
-// PASS never leaves unrecorded.
+// An accepted frame is judged and recorded even if the caller disconnects. A model's verdict is sent only after its
+// commit. If the deadline comes first, the reply is a fallback marked as not recorded. That fallback is recorded later
+// as an announcement (a verdict sent to the line), so the effective verdict includes it. PASS is never sent unrecorded.
 //
-// The desk must not know who judges (an engine, a router, a peer), how results are stored, how images are kept or how a
-// frame arrived: it holds one Inspector, one Store and one Images, and speaks the words of package inspection.
+// The package must not know who judges, how results and images are stored, or how a frame arrived. It uses the
+// interfaces inspection.Inspector, Store and Images.
 package custody

@@ -24,7 +24,7 @@ type memStore struct {
 	commit func(entries []inspection.Entry) (time.Duration, error) // before landing; nil: at once, always
 	lookup func(key inspection.FrameKey) (time.Duration, error)
 
-	last func() (string, error) // what LastImage returns; nil: there is no picture
+	last func() (string, error) // what LastImage returns; nil: there is no image
 
 	mu      sync.Mutex
 	results map[inspection.FrameKey]*inspection.Result
@@ -203,21 +203,21 @@ func modelSays(job inspection.Job, v inspection.Verdict) inspection.Judgement {
 // album is an Images that counts what it was handed.
 type album struct {
 	mu   sync.Mutex
-	kept []Picture
+	kept []PendingImage
 	data [][]byte
 }
 
-func (a *album) Keep(p Picture) {
+func (a *album) Keep(p PendingImage) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.kept = append(a.kept, p)
 	a.data = append(a.data, p.Data.Bytes())
 }
 
-func (a *album) pictures() []Picture {
+func (a *album) pictures() []PendingImage {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return append([]Picture(nil), a.kept...)
+	return append([]PendingImage(nil), a.kept...)
 }
 
 var board = inspection.Recipe{Name: "board", Revision: 1, Fallback: inspection.Review, Budget: budget}

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The engine is told that a picture is the camera's last one from before the desk was opened, until another one came.
+// The engine is told that an image is the camera's last one from before the desk was opened, until another one came.
 func TestTheDeskKnowsACameraThatWasFrozenBefore(t *testing.T) {
 	refusing := board
 	refusing.Image.RefuseRepeated = true

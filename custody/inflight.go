@@ -10,25 +10,25 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// inFlight is one frame in custody, from the moment that it was taken until it is recorded or given up. It belongs to
-// the desk; those who wait for it come and go.
+// inFlight is a frame from its admission until it is recorded or abandoned. The desk owns it, and any number of callers
+// may wait for it.
 type inFlight struct {
 	job         inspection.Job // its frame without the image's bytes
 	image       *inspection.Buffer
 	xxh128      string          // of the image
 	size        int             // of the image, in bytes
-	invalid     error           // what is wrong with the image, as far as that can be told without decoding
+	invalid     error           // from validating the image without decoding
 	hasSlot     bool            // it holds a slot and its image bytes; without, it is recorded as OVERLOADED
 	done        chan struct{}   // closed when it ended; answer and err are valid then
 	engineDone  <-chan struct{} // closed when the engine has answered; nil: it was not asked
-	engineReply reply           // the engine's; valid when asked is closed
+	engineReply reply           // valid when engineDone is closed
 
 	answer inspection.Answer
 	err    error // nothing is recorded
 
 	mu        sync.Mutex
 	verdict   *inspection.Verdict       // decided, not yet recorded
-	announced []inspection.Announcement // left before the record; to be recorded
+	announced []inspection.Announcement // sent before the commit; to be recorded
 	ended     bool
 }
 
@@ -42,7 +42,8 @@ func newInFlight(job inspection.Job, xxh128 string, hasSlot bool) *inFlight {
 	return f
 }
 
-// announce notes what left for the line before the record. False: the in-flight frame has ended, look at its answer.
+// announce adds a verdict that was sent before the commit. It returns false if the frame has finished; use its answer
+// then.
 func (f *inFlight) announce(a inspection.Announcement) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -53,8 +54,7 @@ func (f *inFlight) announce(a inspection.Announcement) bool {
 	return true
 }
 
-// end returns what was announced since the last call; when that is nothing, the in-flight frame has ended and nothing
-// can be told to it.
+// end returns the announcements since the last call. If there are none, it marks the frame as finished.
 func (f *inFlight) end() (announced []inspection.Announcement, ended bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,8 +69,8 @@ func (f *inFlight) decide(v inspection.Verdict) {
 	f.verdict = &v
 }
 
-// known is the verdict that was decided and is not recorded yet, or nothing.
-func (f *inFlight) known() []inspection.Verdict {
+// pendingVerdict is the verdict that was decided and is not recorded yet, or nothing.
+func (f *inFlight) pendingVerdict() []inspection.Verdict {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.verdict == nil {
@@ -103,7 +103,7 @@ func (d *Desk) run(f *inFlight) {
 		d.giveUp(f, err)
 	}
 	if f.engineDone != nil {
-		<-f.engineDone // the engine may still read the image that leave frees
+		<-f.engineDone // the engine may still read the image that release frees
 	}
 }
 
@@ -117,7 +117,7 @@ func (d *Desk) process(f *inFlight) {
 	case errors.Is(err, inspection.ErrNotFound):
 		d.judgeAndRecord(f, rec)
 	default:
-		// A frame whose record cannot be read may be recorded as anything: it is not judged again.
+		// The frame may already have any verdict, so it is not judged again.
 		d.giveUp(f, fmt.Errorf("the frame's record cannot be read: %w", err))
 	}
 }
@@ -142,8 +142,7 @@ func (d *Desk) close(f *inFlight) {
 	close(f.done)
 }
 
-// judgeAndRecord handles a frame that is seen for the first time. rec holds what was announced or said of its key
-// before it came.
+// judgeAndRecord handles the first delivery of a frame. rec holds earlier announcements and dispositions for its key.
 func (d *Desk) judgeAndRecord(f *inFlight, rec inspection.Result) {
 	j, late := d.judge(f)
 	f.decide(j.Verdict)
@@ -169,7 +168,7 @@ func (d *Desk) judgeAndRecord(f *inFlight, rec inspection.Result) {
 	rec.Judgements[len(rec.Judgements)-1].Timings.Commit = took
 	d.m.count(j, frame.Simulated)
 	if info.State == inspection.ImagePending {
-		d.images.Keep(Picture{
+		d.images.Keep(PendingImage{
 			ID: frame.Key.ID(), Key: frame.Key, Received: received, Verdict: effect.Verdict,
 			Simulated: frame.Simulated, Info: info, Data: f.image,
 		})
@@ -178,14 +177,14 @@ func (d *Desk) judgeAndRecord(f *inFlight, rec inspection.Result) {
 	d.lateAnswer(f, late, true)
 }
 
-// answerFromRecord handles a frame that is recorded already: the same picture is answered from the record, another one
-// is a conflict. A record that knows of no picture is answered from too.
+// answerFromRecord handles a redelivery. A different image under the same key is a conflict, unless the record has no
+// checksum.
 func (d *Desk) answerFromRecord(f *inFlight, rec inspection.Result) {
 	known := rec.Image.XXH128
 	if known == "" || known == f.xxh128 {
 		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && known != "" && f.image != nil {
 			// In a shared database: the node that recorded it may have died before it wrote the file.
-			d.images.Keep(Picture{
+			d.images.Keep(PendingImage{
 				ID: rec.ID, Key: rec.Frame.Key, Received: rec.Received, Verdict: rec.Effective.Verdict,
 				Simulated: rec.Frame.Simulated, Info: rec.Image, Data: f.image,
 			})
@@ -196,7 +195,7 @@ func (d *Desk) answerFromRecord(f *inFlight, rec inspection.Result) {
 	d.conflict(f, rec, fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", f.xxh128, known))
 }
 
-// conflict records that the same key came with another picture, once for each other picture.
+// conflict records that the same key came with another image, once for each other image.
 func (d *Desk) conflict(f *inFlight, rec inspection.Result, detail string) {
 	d.m.conflicts.Inc()
 	j := d.rule(f.job, inspection.ReasonConflict, detail)
@@ -219,8 +218,8 @@ func (d *Desk) conflict(f *inFlight, rec inspection.Result, detail string) {
 	d.conclude(f, rec, false)
 }
 
-// conclude ends a recorded in-flight frame. What was announced meanwhile is recorded first: an answer that says
-// recorded=true means everything that the line was told.
+// conclude finishes a recorded frame. It commits pending announcements first, because recorded=true covers every
+// verdict that was sent to the line.
 func (d *Desk) conclude(f *inFlight, rec inspection.Result, repeated bool) {
 	key := f.job.Frame.Key
 	recorded := true
@@ -237,14 +236,14 @@ func (d *Desk) conclude(f *inFlight, rec inspection.Result, repeated bool) {
 	}
 	effect := effectForLine(rec)
 	f.answer = inspection.Answer{
-		ID: key.ID(), Key: key, Verdict: effect.Verdict, Effect: effect, Judgement: deciding(rec.Judgements, effect),
+		ID: key.ID(), Key: key, Verdict: effect.Verdict, Effect: effect, Judgement: decidingJudgement(rec.Judgements, effect),
 		Recorded: recorded, Repeated: repeated,
 	}
 	d.close(f)
 }
 
-// notYetRecorded is what was announced and the record does not say yet. A frame that is sent again may be answered in
-// the same words.
+// notYetRecorded returns the announcements that the record lacks, without duplicates. Redeliveries often get the same
+// fallback.
 func notYetRecorded(announced, recorded []inspection.Announcement) (fresh []inspection.Announcement) {
 	for _, a := range announced {
 		again := func(b inspection.Announcement) bool {

@@ -8,14 +8,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// reply is what the engine had to say: a judgement or an error.
+// reply is the engine's judgement or error.
 type reply struct {
 	judgement inspection.Judgement
 	err       error
 }
 
-// judge returns the primary judgement of a frame by its decide_by. late is set when the engine is still at it then: its
-// answer will come there.
+// judge returns the primary judgement of a frame by decideBy. If the engine is still running then, late is a channel
+// that closes when it has answered.
 func (d *Desk) judge(f *inFlight) (j inspection.Judgement, late <-chan struct{}) {
 	d.writer.judging.Add(1)
 	defer d.writer.judging.Add(-1)
@@ -30,7 +30,7 @@ func (d *Desk) judge(f *inFlight) (j inspection.Judgement, late <-chan struct{})
 	if j, refused := d.refuse(f); refused {
 		return j, nil
 	}
-	deadline := d.decideBy(f.job) // what the engine cannot finish by then would not be waited for
+	deadline := d.decideBy(f.job) // a later judgement would miss the reply
 	by := d.alarmAt(deadline)
 	defer by.stop()
 	answer := d.startInspect(f, deadline)
@@ -41,14 +41,14 @@ func (d *Desk) judge(f *inFlight) (j inspection.Judgement, late <-chan struct{})
 		}
 		return f.engineReply.judgement, nil
 	case <-by.c:
-		if f.job.Model == (inspection.ModelRef{}) { // it came before its model was there
+		if f.job.Model == (inspection.ModelRef{}) { // the frame arrived before its model was loaded
 			return d.fallback(f.job, inspection.ReasonModelNotReady, "the recipe's model was not ready in time"), answer
 		}
 		return d.fallback(f.job, inspection.ReasonDeadline, "no judgement in time"), answer
 	}
 }
 
-// refuse tells what is not to be judged at all.
+// refuse returns a judgement for a frame that must not reach the engine.
 func (d *Desk) refuse(f *inFlight) (inspection.Judgement, bool) {
 	frame := f.job.Frame
 	if frame.Attempt >= d.cfg.PoisonAttempts {
@@ -70,7 +70,7 @@ func (d *Desk) refuse(f *inFlight) (inspection.Judgement, bool) {
 	return inspection.Judgement{}, false
 }
 
-// startInspect calls the engine in a goroutine of its own. What it returns is closed when the answer is there.
+// startInspect calls the engine in a new goroutine. The returned channel closes when it has answered.
 func (d *Desk) startInspect(f *inFlight, deadline time.Time) <-chan struct{} {
 	answered := make(chan struct{})
 	f.engineDone = answered
@@ -80,7 +80,7 @@ func (d *Desk) startInspect(f *inFlight, deadline time.Time) <-chan struct{} {
 			job := f.job
 			job.Deadline, job.Frame.Image.Data = deadline, f.image
 			if job.Recipe.Image.RefuseRepeated {
-				if job.Repeated, err = d.frozen.repeats(d.judging, job.Frame.Key, f.xxh128); err != nil {
+				if job.Repeated, err = d.baseline.Observe(d.judging, job.Frame.Key, f.xxh128); err != nil {
 					return err
 				}
 			}
@@ -99,15 +99,15 @@ func (d *Desk) logPanic(f *inFlight, err error) {
 	}
 }
 
-// inspect calls the engine and believes no PASS that no model spoke. The in-flight frame holds the image bytes until
-// the answer is there, for run waits for late answers too.
+// inspect calls the engine and rejects a PASS that does not come from a model. The image stays valid throughout,
+// because run also waits for late answers.
 func (d *Desk) inspect(job inspection.Job) reply {
 	j, err := d.engine.Inspect(d.judging, job)
 	switch {
 	case err != nil:
 		return reply{err: err}
 	case !j.Verdict.Valid():
-		return reply{err: fmt.Errorf("inspector gave verdict %d, which is none", j.Verdict)}
+		return reply{err: fmt.Errorf("inspector gave invalid verdict %d", j.Verdict)}
 	case j.Verdict == inspection.Pass && j.Source != inspection.SourceModel:
 		return reply{err: fmt.Errorf("inspector gave PASS from source %s: only a model may", j.Source)}
 	case j.Verdict == inspection.Pass && j.Model.Digest == "":
@@ -124,18 +124,17 @@ func (d *Desk) rule(job inspection.Job, reason inspection.Reason, detail string)
 	return inspection.RuleJudgement(job, reason, detail, d.cfg.Node, time.Now())
 }
 
-// unrecordedAnswer is what leaves without a record: j, a fallback's or a rule's verdict, hardened by what is known
-// already.
+// unrecordedAnswer builds an answer from the fallback or rule judgement j. Its verdict is the strictest of j and known.
 func unrecordedAnswer(job inspection.Job, j inspection.Judgement, known ...inspection.Verdict) inspection.Answer {
 	key := job.Frame.Key
-	j.Verdict = inspection.MostCareful(append(known, j.Verdict)...)
+	j.Verdict = inspection.Strictest(append(known, j.Verdict)...)
 	return inspection.Answer{
 		ID: key.ID(), Key: key, Verdict: j.Verdict, Judgement: j,
 		Effect: inspection.Effect{Verdict: j.Verdict, Source: j.Source, Reason: j.Reason},
 	}
 }
 
-// announcement is what the line was told by an answer.
+// announcement converts an answer into the record of what was sent to the line.
 func announcement(a inspection.Answer) inspection.Announcement {
 	return inspection.Announcement{Verdict: a.Verdict, Source: a.Effect.Source, Reason: a.Effect.Reason, At: time.Now()}
 }
@@ -148,19 +147,19 @@ func announcements(key inspection.FrameKey, as []inspection.Announcement, simula
 	return entries
 }
 
-// effectForLine is the effective verdict as a line may act on it: a person's disposition of the result may harden it,
-// but a part is not let through because somebody cleared its picture later.
+// effectForLine returns the verdict that the line may act on. A disposition can make it stricter but not milder:
+// clearing an image later must not open the gate.
 func effectForLine(rec inspection.Result) inspection.Effect {
 	effect := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
-	if evidence := inspection.Effective(rec.Judgements, rec.Announced, nil); evidence.Verdict.MoreCareful(effect.Verdict) {
+	if evidence := inspection.Effective(rec.Judgements, rec.Announced, nil); evidence.Verdict.StricterThan(effect.Verdict) {
 		return evidence
 	}
 	return effect
 }
 
-// deciding returns the judgement behind an effective verdict, and the first one where none says the same (an
-// announcement or a person decided).
-func deciding(js []inspection.Judgement, e inspection.Effect) inspection.Judgement {
+// decidingJudgement returns the judgement behind an effective verdict, or the primary one if an announcement or a
+// disposition decided.
+func decidingJudgement(js []inspection.Judgement, e inspection.Effect) inspection.Judgement {
 	for _, j := range js {
 		if j.Role != inspection.RoleShadow && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
 			return j

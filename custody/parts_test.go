@@ -61,18 +61,18 @@ func TestRefusedEntryFailsAlone(t *testing.T) {
 }
 
 func TestReserve(t *testing.T) {
-	r := newReserve(25 * time.Millisecond)
-	for range early - 1 {
+	r := newCommitLatency(25 * time.Millisecond)
+	for range firstEstimateAfter - 1 {
 		r.add(time.Millisecond)
 	}
 	if often, nearly := r.p70(), r.p99(); often != 25*time.Millisecond || nearly != often {
-		t.Errorf("after %d samples: %v and %v, want the configured 25ms", early-1, often, nearly)
+		t.Errorf("after %d samples: %v and %v, want the configured 25ms", firstEstimateAfter-1, often, nearly)
 	}
 	r.add(2 * time.Millisecond)
 	if often, nearly := r.p70(), r.p99(); often != time.Millisecond || nearly != 2*time.Millisecond {
-		t.Errorf("after %d samples: %v and %v, want what most took and the longest", early, often, nearly)
+		t.Errorf("after %d samples: %v and %v, want what most took and the longest", firstEstimateAfter, often, nearly)
 	}
-	r = newReserve(25 * time.Millisecond)
+	r = newCommitLatency(25 * time.Millisecond)
 	order := rand.New(rand.NewPCG(1, 1)).Perm(512)
 	for _, i := range order {
 		r.add(time.Duration(i+1) * time.Millisecond)
@@ -93,7 +93,7 @@ func TestReserve(t *testing.T) {
 func TestDecideByFollowsTheStore(t *testing.T) {
 	onBench(t, after(0, inspection.Pass), slowCommit(40*time.Millisecond), func(t *testing.T, b *bench) {
 		before := time.Until(b.decideBy(newJob(1, "a")))
-		for seq := uint64(1); seq <= refresh; seq++ {
+		for seq := uint64(1); seq <= estimateEvery; seq++ {
 			b.inspect(t, newJob(seq, "a"))
 		}
 		got := time.Until(b.decideBy(newJob(1, "a")))
@@ -110,7 +110,7 @@ func TestDecideByFollowsTheStore(t *testing.T) {
 }
 
 func TestLedgerForgetsTheOldest(t *testing.T) {
-	l := newLedger(2)
+	l := newAnnouncementCache(2)
 	key := func(seq uint64) inspection.FrameKey { return inspection.FrameKey{Seq: seq} }
 	say := func(v inspection.Verdict) inspection.Announcement { return inspection.Announcement{Verdict: v} }
 	l.add(key(1), say(inspection.Review), say(inspection.Fail), say(inspection.Undetermined))
@@ -145,7 +145,7 @@ func TestLedgerForgetsTheOldest(t *testing.T) {
 // A frame that comes again and again while nothing can be recorded is told anew each time: what is told last is neither
 // older than it is nor too much.
 func TestLedgerKeepsWhatIsToldAgain(t *testing.T) {
-	l := newLedger(3)
+	l := newAnnouncementCache(3)
 	key := func(seq uint64) inspection.FrameKey { return inspection.FrameKey{Seq: seq} }
 	review := inspection.Announcement{Verdict: inspection.Review}
 	l.add(key(1), review)

@@ -205,7 +205,7 @@ func (s *storm) compare(t *testing.T, store *memStore, frames uint64) {
 			t.Errorf("frame %d has %d primary judgements, want 1", seq, primaries)
 		}
 		effect := inspection.Effective(r.Judgements, r.Announced, nil)
-		if announced := inspection.MostCareful(s.told[key]...); announced.MoreCareful(effect.Verdict) {
+		if announced := inspection.Strictest(s.told[key]...); announced.StricterThan(effect.Verdict) {
 			t.Errorf("frame %d: effective verdict %s, but the line was told %s", seq, effect.Verdict, announced)
 		}
 		if effect.Verdict == inspection.Pass && !s.passed[key] {

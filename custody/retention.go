@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxCameras bounds the counters of PASS images; beyond it they start anew.
+// maxCameras bounds the per-camera counters of PASS images. They are reset when it is reached.
 const maxCameras = 4096
 
 // retention decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per camera.
@@ -14,13 +14,11 @@ type retention struct {
 	simulated bool
 
 	mu   sync.Mutex
-	pass map[camera]int // PASS frames seen since the last one kept
+	pass map[inspection.CameraName]int // PASS frames seen since the last one kept
 }
 
-type camera struct{ line, station, camera string }
-
 func newRetention(simulated bool) *retention {
-	return &retention{simulated: simulated, pass: map[camera]int{}}
+	return &retention{simulated: simulated, pass: map[inspection.CameraName]int{}}
 }
 
 // image describes a frame's image as it is recorded, with the decision in its state: pending or shed.
@@ -39,7 +37,7 @@ func (k *retention) image(f *inFlight, effect inspection.Effect, reason inspecti
 func (k *retention) keep(job inspection.Job, v inspection.Verdict, reason inspection.Reason) bool {
 	switch {
 	case reason == inspection.ReasonPoison:
-		return true // what may have brought a node down must be there to be looked at
+		return true // an image that may have crashed a node is needed for diagnosis
 	case job.Frame.Simulated && !k.simulated:
 		return false
 	case v != inspection.Pass:
@@ -49,7 +47,7 @@ func (k *retention) keep(job inspection.Job, v inspection.Verdict, reason inspec
 	if every <= 0 {
 		return false
 	}
-	key := camera{job.Frame.Key.Line, job.Frame.Key.Station, job.Frame.Key.Camera}
+	key := job.Frame.Key.CameraName()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if _, known := k.pass[key]; !known && len(k.pass) >= maxCameras {

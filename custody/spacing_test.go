@@ -133,7 +133,7 @@ func TestCloseEndsTheWaitForCompany(t *testing.T) {
 		cfg, s := Default(), newMemStore()
 		cfg.CommitSpacing = time.Second - 1
 		seen := watch(s, 0)
-		w := newWriter(context.Background(), cfg, s, newReserve(time.Millisecond), nil, newMetrics(nil))
+		w := newWriter(context.Background(), cfg, s, newCommitLatency(time.Millisecond), nil, newMetrics(nil))
 		w.judging.Store(100)
 		began := time.Now()
 		for seq := range uint64(3) {
@@ -156,10 +156,10 @@ func TestTheReserveIsOfWritesThatDoNotWait(t *testing.T) {
 		cfg, s := Default(), newMemStore()
 		cfg.CommitSpacing = 50 * time.Millisecond
 		watch(s, time.Millisecond)
-		r := newReserve(25 * time.Millisecond)
+		r := newCommitLatency(25 * time.Millisecond)
 		w := newWriter(t.Context(), cfg, s, r, nil, newMetrics(nil))
 		w.judging.Store(100)
-		for seq := range uint64(2 * refresh) {
+		for seq := range uint64(2 * estimateEvery) {
 			wr, err := w.submit([]inspection.Entry{{Key: inspection.FrameKey{Seq: seq}}}, time.Time{})
 			if err != nil {
 				t.Fatal(err)

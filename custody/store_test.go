@@ -38,7 +38,7 @@ func (e engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Jud
 
 type noImages struct{}
 
-func (noImages) Keep(custody.Picture) {}
+func (noImages) Keep(custody.PendingImage) {}
 
 func onStore(t *testing.T, e engine) (*custody.Desk, *store.Store) {
 	t.Helper()

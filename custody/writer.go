@@ -14,26 +14,25 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// write is entries that stand together, on their way to the disk. err and took are valid once done is closed.
+// write is a set of entries that are committed together. err and took are valid once done is closed.
 type write struct {
-	entries []inspection.Entry
-	since   time.Time
-	by      time.Time     // its commit must not be delayed beyond this; zero: any time
-	delayed time.Duration // how long it waited for others; the writer's
-	done    chan struct{}
-	err     error
-	took    time.Duration
+	entries   []inspection.Entry
+	submitted time.Time
+	deadline  time.Time     // its commit must not be delayed beyond this; zero: any time
+	delayed   time.Duration // time spent waiting for a larger group; loop only
+	done      chan struct{}
+	err       error
+	took      time.Duration
 }
 
-// writer commits in groups that clock themselves: what arrives during one commit makes the next, which waits a little
-// where that makes it larger. It is the only caller of Store.Commit, so that writes reach the disk in the order of
-// their submission.
+// writer does group commit: the writes that arrive during one commit form the next, which may wait briefly to grow. It
+// is the only caller of Store.Commit, so writes reach the disk in submission order.
 type writer struct {
 	store   Store
 	group   int // entries of one commit
 	spacing time.Duration
 	busy    int64 // frames that keep all processors at work, see Config.Busy
-	reserve *reserve
+	latency *commitLatency
 	judging atomic.Int64 // frames that are being judged: each will be a write
 	log     *slog.Logger
 	m       *metrics
@@ -53,9 +52,9 @@ type writer struct {
 	reported time.Time
 }
 
-func newWriter(ctx context.Context, cfg Config, store Store, r *reserve, log *slog.Logger, m *metrics) *writer {
+func newWriter(ctx context.Context, cfg Config, store Store, r *commitLatency, log *slog.Logger, m *metrics) *writer {
 	w := &writer{
-		store: store, group: cfg.CommitGroup, spacing: cfg.CommitSpacing, busy: cmp.Or(int64(cfg.Busy), math.MaxInt64), reserve: r, log: log, m: m,
+		store: store, group: cfg.CommitGroup, spacing: cfg.CommitSpacing, busy: cmp.Or(int64(cfg.Busy), math.MaxInt64), latency: r, log: log, m: m,
 		queue: make(chan *write, cfg.CommitQueue), stopped: make(chan struct{}),
 	}
 	go w.loop(ctx)
@@ -65,7 +64,7 @@ func newWriter(ctx context.Context, cfg Config, store Store, r *reserve, log *sl
 // submit hands entries over and does not wait; their commit may be delayed until by. ErrOverloaded: the queue is full;
 // ErrClosed: the writer was closed.
 func (w *writer) submit(entries []inspection.Entry, by time.Time) (*write, error) {
-	wr := &write{entries: entries, since: time.Now(), by: by, done: make(chan struct{})}
+	wr := &write{entries: entries, submitted: time.Now(), deadline: by, done: make(chan struct{})}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.closed {
@@ -139,12 +138,12 @@ func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
 		return wr
 	default:
 	}
-	// Those who wait are held up only for the sake of at least twice as many who are still to come, or while there is
-	// enough to do: where few frames are in flight, the camera sends no other before it has its answer.
+	// Wait only if at least twice as many writes are coming, or the engine is saturated. With few frames in flight,
+	// cameras send the next frame only after this answer.
 	wait := time.Until(w.began.Add(w.spacing))
 	for _, wr := range batch {
-		if !wr.by.IsZero() {
-			wait = min(wait, time.Until(wr.by))
+		if !wr.deadline.IsZero() {
+			wait = min(wait, time.Until(wr.deadline))
 		}
 	}
 	if wait <= 0 || w.judging.Load() < min(2*int64(len(batch)), w.busy) {
@@ -154,7 +153,7 @@ func (w *writer) nextWrite(ctx context.Context, batch []*write) *write {
 	defer func() {
 		timer.Stop()
 		for _, wr := range batch {
-			// a timer that rings late is the machine's doing, and will be late again
+			// Timer overshoot counts as commit latency, because it will happen again.
 			wr.delayed += min(wait, time.Since(from))
 		}
 	}()
@@ -187,7 +186,7 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 		entries = append(entries, wr.entries...)
 	}
 	w.entries = entries
-	defer clear(entries) // or they would keep alive what they point to
+	defer clear(entries) // let the garbage collector free the frames
 	began := time.Now()
 	w.began = began
 	err := inspection.Guard(func() error { return w.store.Commit(ctx, entries) }) // the store rolls back
@@ -206,9 +205,9 @@ func (w *writer) commitOnce(ctx context.Context, batch []*write) error {
 
 // finish lets the submitter of a write go on, and reports failures as a sum, once a second.
 func (w *writer) finish(wr *write) {
-	wr.took = time.Since(wr.since)
+	wr.took = time.Since(wr.submitted)
 	if wr.err == nil {
-		w.reserve.add(wr.took - wr.delayed) // a write that cannot wait is not delayed
+		w.latency.add(wr.took - wr.delayed) // an urgent write would not be delayed
 	}
 	close(wr.done)
 	switch {

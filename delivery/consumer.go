@@ -12,40 +12,39 @@ import (
 )
 
 const (
-	atOnce    = 8  // parts on their way to one consumer
-	page      = 64 // parts read at a time
-	saveEvery = time.Second
-	waitFor   = time.Minute
+	maxParallel = 8  // concurrent requests to one consumer
+	pageSize    = 64 // parts read at a time
+	saveEvery   = time.Second
+	maxIdleWait = time.Minute
 )
 
-// consumer is one webhook and how far it is.
+// consumer is one webhook with its delivery progress.
 type consumer struct {
 	Webhook
 	store     Store
 	log       *slog.Logger
 	transport *http.Transport
-	wake      chan struct{} // there is a back
+	wake      chan struct{} // signals that rewindTo was set
 
-	saving sync.Mutex // one save after another, so that the last one has the latest state
+	saving sync.Mutex // serialises saves, so that the last one has the latest state
 
-	mu   sync.Mutex
-	at   store.Consumer
-	back *uint64 // a cursor to go on from, instead of at's
-	sent int64   // taken by the consumer since the start
+	mu       sync.Mutex
+	progress store.Consumer
+	rewindTo *uint64 // cursor of a requested replay; nil: none
+	sent     int64   // parts accepted by the receiver since the start
 
-	failedAt  time.Time // since when the receiver fails under this node's lease; zero: it does not
-	differsAt string    // the lease holder, if its settings are not this node's
+	failedAt         time.Time // start of the receiver's outage under this lease; zero: none
+	mismatchedHolder string    // the lease holder, if its settings differ
 }
 
-// goBack sends again what came after a cursor. It never goes forward: what the consumer has still to hear of is not
-// skipped.
-func (c *consumer) goBack(ctx context.Context, cursor uint64) error {
+// rewind redelivers the events after cursor. It never moves forward, so no undelivered event is skipped.
+func (c *consumer) rewind(ctx context.Context, cursor uint64) error {
 	c.mu.Lock()
-	cursor = min(cursor, c.at.Cursor)
-	if c.back != nil {
-		cursor = min(cursor, *c.back)
+	cursor = min(cursor, c.progress.Cursor)
+	if c.rewindTo != nil {
+		cursor = min(cursor, *c.rewindTo)
 	}
-	c.back = &cursor
+	c.rewindTo = &cursor
 	c.mu.Unlock()
 	select {
 	case c.wake <- struct{}{}:
@@ -54,31 +53,31 @@ func (c *consumer) goBack(ctx context.Context, cursor uint64) error {
 	return c.save(ctx)
 }
 
-// wentBack takes up a goBack, and reports whether there was one.
-func (c *consumer) wentBack() bool {
+// applyRewind moves the cursor to a requested replay position, and reports whether there was one.
+func (c *consumer) applyRewind() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.back == nil {
+	if c.rewindTo == nil {
 		return false
 	}
-	c.at.Cursor, c.back = *c.back, nil
+	c.progress.Cursor, c.rewindTo = *c.rewindTo, nil
 	return true
 }
 
-// state is how far the consumer is. After a goBack it is there already.
+// state returns the delivery progress, including a rewind that is not applied yet.
 func (c *consumer) state() store.Consumer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := c.at
-	if c.back != nil {
-		at.Cursor = *c.back
+	state := c.progress
+	if c.rewindTo != nil {
+		state.Cursor = *c.rewindTo
 	}
-	return at
+	return state
 }
 
 func (c *consumer) save(ctx context.Context) error {
 	if c.store.LeasesConsumers() {
-		return nil // only a renewal of the lease may, see hold
+		return nil // the cursor is saved with each lease renewal, see holdLease
 	}
 	c.saving.Lock()
 	defer c.saving.Unlock()
@@ -92,26 +91,26 @@ func (c *consumer) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			break
 		}
-		c.log.Error("parts cannot be read for a webhook: it is tried again", "error", err)
+		c.log.Error("parts cannot be read for a webhook; retrying", "error", err)
 		pause(ctx, 10*time.Second)
 	}
-	// What was taken is not sent again after a restart.
+	// Save the cursor, so that accepted parts are not sent again after a restart.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	if err := c.save(ctx); err != nil {
-		c.log.Warn("how far a webhook is was not saved: some parts come to it twice", "error", err)
+		c.log.Warn("a webhook's cursor was not saved: some parts will be delivered twice", "error", err)
 	}
 }
 
-// deliver sends round by round. A round holds a part once, so the states of a part arrive one after another.
+// deliver sends parts in rounds. A round contains a part at most once, so the states of a part arrive in order.
 func (c *consumer) deliver(ctx context.Context) error {
 	saved, unsaved := time.Now(), false
 	w := newWindow(c)
 	for {
-		if c.wentBack() {
+		if c.applyRewind() {
 			w, unsaved = newWindow(c), true
 		}
-		wait := w.idle()
+		wait := w.untilNextDue()
 		if unsaved {
 			wait = min(wait, max(0, saveEvery-time.Since(saved)))
 		}
@@ -122,10 +121,10 @@ func (c *consumer) deliver(ctx context.Context) error {
 			return err
 		}
 		if cursor := w.cursor(); cursor != c.state().Cursor {
-			c.move(cursor)
+			c.setCursor(cursor)
 			unsaved = true
 		}
-		if unsaved && time.Since(saved) >= saveEvery { // each is a commit, for which frames would wait
+		if unsaved && time.Since(saved) >= saveEvery { // each save is a commit that delays frames
 			if err := c.save(ctx); err != nil {
 				return err
 			}
@@ -134,8 +133,8 @@ func (c *consumer) deliver(ctx context.Context) error {
 	}
 }
 
-// next waits for parts after a cursor, or for a replay.
-func (c *consumer) next(ctx context.Context, cursor uint64, wait time.Duration) ([]inspection.Part, uint64, error) {
+// nextParts waits for parts after a cursor, or for a replay.
+func (c *consumer) nextParts(ctx context.Context, cursor uint64, wait time.Duration) ([]inspection.Part, uint64, error) {
 	waiting, stop := context.WithCancel(ctx)
 	var waker sync.WaitGroup
 	defer waker.Wait()
@@ -148,7 +147,7 @@ func (c *consumer) next(ctx context.Context, cursor uint64, wait time.Duration) 
 		}
 	})
 	q := c.Filter
-	q.Limit = page
+	q.Limit = pageSize
 	parts, next, err := c.store.Events(waiting, cursor, wait, q)
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 		return nil, cursor, nil
@@ -156,44 +155,44 @@ func (c *consumer) next(ctx context.Context, cursor uint64, wait time.Duration) 
 	return parts, next, err
 }
 
-func (c *consumer) move(cursor uint64) {
+func (c *consumer) setCursor(cursor uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.at.Cursor = cursor
+	c.progress.Cursor = cursor
 }
 
-// failed notes that a consumer took nothing, and keeps the first time of it.
-func (c *consumer) failed(ctx context.Context, why error) {
+// recordFailure stores the receiver's last error. It logs and saves only the first failure of an outage.
+func (c *consumer) recordFailure(ctx context.Context, why error) {
 	c.mu.Lock()
 	if c.failedAt.IsZero() {
 		c.failedAt = time.Now()
 	}
-	first := c.at.FailingSince.IsZero()
-	if c.at.LastError = why.Error(); first {
-		c.at.FailingSince = time.Now()
+	first := c.progress.FailingSince.IsZero()
+	if c.progress.LastError = why.Error(); first {
+		c.progress.FailingSince = time.Now()
 	}
 	c.mu.Unlock()
 	if !first {
 		return
 	}
-	c.log.Warn("a webhook does not take parts: they are sent again until it does", "error", why)
+	c.log.Warn("a webhook is failing: parts are retried until it accepts them", "error", why)
 	if err := c.save(ctx); err != nil && ctx.Err() == nil {
 		c.log.Warn("a webhook's state is not saved", "error", err)
 	}
 }
 
-func (c *consumer) succeeded() {
+func (c *consumer) recordSuccess() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sent++
 	c.failedAt = time.Time{}
-	if !c.at.FailingSince.IsZero() {
-		c.log.Info("a webhook takes parts again", "after", time.Since(c.at.FailingSince).Round(time.Second))
-		c.at.FailingSince, c.at.LastError = time.Time{}, ""
+	if !c.progress.FailingSince.IsZero() {
+		c.log.Info("a webhook accepts parts again", "after", time.Since(c.progress.FailingSince).Round(time.Second))
+		c.progress.FailingSince, c.progress.LastError = time.Time{}, ""
 	}
 }
 
-// pause waits, or until ctx ends.
+// pause sleeps for d or until ctx ends.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):

@@ -1,4 +1,4 @@
-// Package delivery tells others what became of parts, without loss. The store's parts in the order of their events are
-// the outbox, and a consumer is a place in that order: nothing is copied, and who is away for a week costs nothing. It
-// knows no frames, no cameras and no models.
+// Package delivery notifies webhooks of part verdicts, at least once. The store's parts, in event order, are the
+// outbox, and each consumer has a cursor into it. Nothing is copied, so a receiver that is down for a week costs no
+// storage. The package does not know frames, cameras or models.
 package delivery

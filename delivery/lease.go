@@ -15,13 +15,13 @@ import (
 const (
 	// leaseTime is how long a node that died, hangs or lost the database keeps the others from notifying a consumer.
 	leaseTime = 10 * time.Second
-	// yieldAfter is how long a node keeps the lease of a receiver that fails, in units of Webhook.Pause. The fault may
-	// be in this node's network.
+	// yieldAfter is how long a node keeps the lease while the receiver fails, in units of Webhook.Pause. Another node
+	// then tries, because the fault may be in this node's network.
 	yieldAfter = 30
 )
 
-// settings is a digest of what must be the same on all nodes, because they share the cursor.
-func (w Webhook) settings() string {
+// settingsDigest is a digest of what must be the same on all nodes, because they share the cursor.
+func (w Webhook) settingsDigest() string {
 	f := w.Filter
 	text := fmt.Sprintf("%q %v", []string{w.URL, f.Line, f.Station, f.Lot, f.WorkOrder, f.Product, f.Recipe}, f.Verdicts)
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
@@ -35,36 +35,36 @@ func (c *consumer) notify(ctx context.Context) {
 	retrying.Wait()
 }
 
-// contend notifies whenever this node holds the consumer's lease, until ctx ends.
-func (c *consumer) contend(ctx context.Context) {
+// competeForLease notifies whenever this node holds the consumer's lease, until ctx ends.
+func (c *consumer) competeForLease(ctx context.Context) {
 	for failing := false; ctx.Err() == nil; pause(ctx, saveEvery) {
 		asked := time.Now()
-		at, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settings(), leaseTime)
+		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseTime)
 		if err != nil && !failing && ctx.Err() == nil {
-			c.log.Warn("a webhook's lease cannot be read: it is tried again", "error", err)
+			c.log.Warn("a webhook's lease cannot be read; retrying", "error", err)
 		}
 		if failing = err != nil; failing {
 			continue
 		}
 		c.mu.Lock()
-		c.at, c.failedAt, c.differsAt = at, time.Time{}, ""
-		if lease.Settings != c.settings() {
-			c.differsAt = lease.Holder
+		c.progress, c.failedAt, c.mismatchedHolder = state, time.Time{}, ""
+		if lease.Settings != c.settingsDigest() {
+			c.mismatchedHolder = lease.Holder
 		}
 		c.mu.Unlock()
 		if !lease.Held {
 			continue
 		}
 		c.log.Info("this node notifies a webhook now")
-		c.hold(ctx, &lease, asked)
+		c.holdLease(ctx, &lease, asked)
 		if c.shouldYield() {
-			pause(ctx, 2*saveEvery) // the others ask first
+			pause(ctx, 2*saveEvery) // let another node acquire it first
 		}
 	}
 }
 
-// hold notifies until the lease ends. Each renewal saves the cursor.
-func (c *consumer) hold(ctx context.Context, lease *store.ConsumerLease, asked time.Time) {
+// holdLease notifies until the lease ends. Each renewal saves the cursor.
+func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, asked time.Time) {
 	term, end := context.WithCancel(ctx)
 	expiry := time.AfterFunc(leaseTime-time.Since(asked), end) // also while a renewal hangs
 	defer expiry.Stop()
@@ -88,23 +88,23 @@ func (c *consumer) hold(ctx context.Context, lease *store.ConsumerLease, asked t
 		err = c.store.RenewConsumer(release, c.state(), lease, 0)
 	}
 	if err != nil {
-		c.log.Info("a webhook's lease has ended: it goes on from the saved cursor, so some parts may come twice", "error", err)
+		c.log.Info("a webhook's lease has ended: delivery resumes from the saved cursor, so some parts may be sent twice", "error", err)
 	}
 }
 
 func (c *consumer) shouldYield() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*cmp.Or(c.Pause, firstTry)
+	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*cmp.Or(c.Pause, defaultRetryPause)
 }
 
 // settingsWarnings names a lease holder that has another configuration under this webhook's name.
 func (c *consumer) settingsWarnings() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.differsAt == "" {
+	if c.mismatchedHolder == "" {
 		return nil
 	}
 	return []string{fmt.Sprintf("webhook %s has another URL or filter on node %s, which notifies it now, so this node's are not used: "+
-		"configure it alike on all nodes, or give each its own name", c.Name, c.differsAt)}
+		"configure it alike on all nodes, or give each its own name", c.Name, c.mismatchedHolder)}
 }

@@ -7,11 +7,11 @@ import (
 )
 
 var (
-	sentDesc    = prometheus.NewDesc("assay_delivery_parts_total", "States of parts that a webhook took.", []string{"webhook"}, nil)
-	failingDesc = prometheus.NewDesc("assay_delivery_failing_seconds", "How long a webhook has taken nothing; 0: it takes what it is sent.", []string{"webhook"}, nil)
+	sentDesc    = prometheus.NewDesc("assay_delivery_parts_total", "Part events that a webhook accepted.", []string{"webhook"}, nil)
+	failingDesc = prometheus.NewDesc("assay_delivery_failing_seconds", "How long a webhook has been failing; 0 if it is healthy.", []string{"webhook"}, nil)
 )
 
-// collector shows how far the consumers are.
+// collector exports the delivery progress of each consumer.
 type collector struct{ o *Outbox }
 
 // Describe implements prometheus.Collector.
@@ -23,9 +23,9 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for _, w := range c.o.consumers {
-		at, failing := w.state(), 0.0
-		if !at.FailingSince.IsZero() {
-			failing = time.Since(at.FailingSince).Seconds()
+		state, failing := w.state(), 0.0
+		if !state.FailingSince.IsZero() {
+			failing = time.Since(state.FailingSince).Seconds()
 		}
 		w.mu.Lock()
 		sent := w.sent

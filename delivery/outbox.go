@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// Store keeps parts and how far each consumer is.
+// Store provides part events and persists the consumers' cursors.
 type Store interface {
 	Events(ctx context.Context, cursor uint64, wait time.Duration, q inspection.PartQuery) ([]inspection.Part, uint64, error)
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
@@ -33,15 +33,15 @@ type Store interface {
 	CursorAt(ctx context.Context, from time.Time) (uint64, error)
 }
 
-// Outbox tells each webhook of parts. It is safe for concurrent use.
+// Outbox delivers part events to each webhook. It is safe for concurrent use.
 type Outbox struct {
 	store     Store
 	log       *slog.Logger
 	consumers []*consumer
 }
 
-// New validates the webhooks and returns an outbox that is ready to Run. Who is new hears of what is recorded after
-// New.
+// New validates the webhooks and returns an outbox that is ready to Run. A new webhook receives only the events
+// recorded after this call.
 func New(ctx context.Context, webhooks []Webhook, st Store, log *slog.Logger, reg prometheus.Registerer) (*Outbox, error) {
 	o := &Outbox{store: st, log: log}
 	seen := map[string]bool{}
@@ -57,7 +57,7 @@ func New(ctx context.Context, webhooks []Webhook, st Store, log *slog.Logger, re
 	}
 	for _, c := range o.consumers {
 		var err error
-		if c.at, err = st.Consumer(ctx, c.Name); err != nil {
+		if c.progress, err = st.Consumer(ctx, c.Name); err != nil {
 			return nil, err
 		}
 	}
@@ -69,7 +69,7 @@ func (o *Outbox) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, c := range o.consumers {
 		if o.store.LeasesConsumers() {
-			all.Go(func() { c.contend(ctx) })
+			all.Go(func() { c.competeForLease(ctx) })
 		} else {
 			all.Go(func() { c.notify(ctx) })
 		}
@@ -80,24 +80,24 @@ func (o *Outbox) Run(ctx context.Context) {
 	}
 }
 
-// namedInWarning is how many of the parts that are set aside a warning names.
-const namedInWarning = 3
+// maxPartsInWarning limits the set-aside parts that one warning lists.
+const maxPartsInWarning = 3
 
-// Warnings names each receiver that fails, and the parts that are set aside. It gives their ids and no serials: who may
-// read the status need not be allowed to read parts.
+// Warnings lists failing receivers and set-aside parts. It gives ids and no serials, because the right to read the
+// status does not include the right to read parts.
 func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 	for _, c := range o.consumers {
 		warnings = append(warnings, c.settingsWarnings()...)
-		if at := c.state(); !at.FailingSince.IsZero() {
-			warnings = append(warnings, fmt.Sprintf("webhook %s takes nothing since %s: %s: parts wait and nothing is lost, see 'assay deliveries'",
-				c.Name, at.FailingSince.Format(time.RFC3339), at.LastError))
+		if state := c.state(); !state.FailingSince.IsZero() {
+			warnings = append(warnings, fmt.Sprintf("webhook %s has been failing since %s: %s: parts wait and nothing is lost, see 'assay deliveries'",
+				c.Name, state.FailingSince.Format(time.RFC3339), state.LastError))
 		}
 		switch n, latest, err := o.store.Refused(ctx, c.Name); {
 		case err != nil:
 			warnings = append(warnings, fmt.Sprintf("webhook %s: %v", c.Name, err))
 		case len(latest) > 0:
 			var ids []string
-			for _, a := range latest[:min(len(latest), namedInWarning)] {
+			for _, a := range latest[:min(len(latest), maxPartsInWarning)] {
 				ids = append(ids, string(a.Part))
 			}
 			warnings = append(warnings, fmt.Sprintf("webhook %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
@@ -107,19 +107,19 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 	return warnings
 }
 
-// Delivery is how far a consumer is.
+// Delivery is the progress of one consumer.
 type Delivery struct {
 	store.Consumer
 	URL     string // without path and query
-	Behind  int    // parts that it has still to hear of; those that its filter leaves out among them
+	Behind  int    // undelivered parts, including those that the filter excludes
 	Refused int    // parts that are set aside
 	Latest  []store.SetAside
 }
 
-// Deliveries says how far each consumer is.
+// Deliveries returns the progress of each consumer.
 func (o *Outbox) Deliveries(ctx context.Context) (all []Delivery, err error) {
 	for _, c := range o.consumers {
-		d := Delivery{Consumer: c.state(), URL: c.shown()}
+		d := Delivery{Consumer: c.state(), URL: c.redactedURL()}
 		if d.Behind, err = o.store.EventsAfter(ctx, d.Cursor); err != nil {
 			return nil, err
 		}
@@ -131,8 +131,8 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []Delivery, err error) {
 	return all, nil
 }
 
-// Replay sends a consumer again what had a frame at a time or later, also when the node stops before. ErrNotFound where
-// nobody has the name.
+// Replay redelivers to the named webhook all parts with a frame at or after from. The request survives a restart. It
+// returns ErrNotFound for an unknown name.
 func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error {
 	for _, c := range o.consumers {
 		if c.Name != name {
@@ -145,7 +145,7 @@ func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error 
 		if o.store.LeasesConsumers() {
 			return o.store.RewindConsumer(ctx, name, cursor)
 		}
-		return c.goBack(ctx, cursor)
+		return c.rewind(ctx, cursor)
 	}
 	return fmt.Errorf("webhook %q: %w: 'assay deliveries' lists them", name, inspection.ErrNotFound)
 }

@@ -12,35 +12,34 @@ import (
 )
 
 const (
-	// windowSize is how many undelivered parts end the reading of further ones. It bounds the load on a receiver that
-	// fails.
-	windowSize = 2 * page
-	// minFailures is how often a part fails at least before it is set aside.
+	// windowSize is the number of undelivered parts at which reading stops. It bounds the load on a failing receiver.
+	windowSize = 2 * pageSize
+	// minFailures is the minimum number of failed attempts before a part is set aside.
 	minFailures = 3
 )
 
 // message is a part that has still to be delivered.
 type message struct {
-	part     inspection.Part
-	event    uint64 // the consumer's cursor stays before it
-	due      time.Time
-	failures int
-	err      error // of the last attempt
-	alone    bool  // the receiver took another part during or after the last attempt
-	done     bool
+	part           inspection.Part
+	event          uint64 // the consumer's cursor stays before it
+	due            time.Time
+	failures       int
+	err            error // of the last attempt
+	othersAccepted bool  // the receiver accepted another part during or after the last attempt
+	done           bool
 }
 
-// window holds the parts that were read and are neither delivered nor set aside, in the order of their events.
+// window holds the parts that were read and are neither delivered nor set aside, in event order.
 //
-// No status code tells a fault of the receiver from one of the message: a wrong secret gives 400, an unknown serial
-// 500. So reading goes on past a part that fails. It is set aside only if it fails, another one is taken, and it fails
-// again.
+// A status code does not distinguish a broken receiver from a bad message: a wrong secret gives 400, an unknown serial
+// 500. So reading continues past a failing part. It is set aside only if it fails again after another part was
+// accepted.
 type window struct {
 	*consumer
 	messages []*message
 	read     uint64    // all events up to this one were read
 	probeAt  time.Time // of the next probe
-	probes   int       // that failed in a row
+	probes   int       // consecutive failed probes
 }
 
 func newWindow(c *consumer) *window { return &window{consumer: c, read: c.state().Cursor} }
@@ -53,22 +52,22 @@ func (w *window) cursor() uint64 {
 	return w.read
 }
 
-// idle returns the time until a message is due.
-func (w *window) idle() time.Duration {
-	wait := waitFor
+// untilNextDue returns the time until a message is due.
+func (w *window) untilNextDue() time.Duration {
+	wait := maxIdleWait
 	for _, m := range w.messages {
 		wait = min(wait, max(0, time.Until(m.due)))
 	}
 	return wait
 }
 
-// fill reads further parts, and waits at most so long for one.
+// fill reads further parts. It blocks for at most wait if there is none.
 func (w *window) fill(ctx context.Context, wait time.Duration) error {
 	if len(w.messages) >= windowSize {
 		pause(ctx, wait)
 		return w.probe(ctx)
 	}
-	parts, next, err := w.next(ctx, w.read, wait)
+	parts, next, err := w.nextParts(ctx, w.read, wait)
 	if err != nil {
 		return err
 	}
@@ -90,14 +89,14 @@ func (w *window) probe(ctx context.Context) error {
 		return nil
 	}
 	q := w.Filter
-	q.Limit = page
+	q.Limit = pageSize
 	newest, err := w.store.ListParts(ctx, q)
 	if err != nil {
 		return err
 	}
 	i := slices.IndexFunc(newest.Parts, func(p inspection.Part) bool { return p.Event > w.read })
 	if i >= 0 && w.post(ctx, newest.Parts[i]) == nil {
-		w.otherTaken()
+		w.markReceiverHealthy()
 		return nil
 	}
 	w.probes++
@@ -105,11 +104,11 @@ func (w *window) probe(ctx context.Context) error {
 	return nil
 }
 
-// otherTaken notes that the receiver works. What has waited for that is due at once.
-func (w *window) otherTaken() {
+// markReceiverHealthy records that the receiver accepted a part. Messages on their last attempt become due immediately.
+func (w *window) markReceiverHealthy() {
 	w.probes, w.probeAt = 0, time.Time{}
 	for _, m := range w.messages {
-		if m.alone = true; m.failures >= minFailures-1 {
+		if m.othersAccepted = true; m.failures >= minFailures-1 {
 			m.due = time.Time{}
 		}
 	}
@@ -121,16 +120,16 @@ func (w *window) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var taken bool
+	var accepted bool
 	var fault error // of the receiver
 	for _, m := range due {
 		if m.err == nil {
-			m.done, taken = true, true
+			m.done, accepted = true, true
 			continue
 		}
 		switch m.failures++; {
-		case m.alone && m.failures >= minFailures:
-			w.log.Warn("a webhook refuses a part and takes others: it is set aside and tried again",
+		case m.othersAccepted && m.failures >= minFailures:
+			w.log.Warn("a webhook refuses a part and accepts others: it is set aside and tried again",
 				"part", m.part.ID, "serial", m.part.Serial, "error", m.err)
 			aside := store.SetAside{Consumer: w.Name, Part: m.part.ID, Revision: m.part.Revision, Error: m.err.Error(), At: time.Now()}
 			if err := w.store.SetAside(ctx, aside); err != nil {
@@ -140,13 +139,13 @@ func (w *window) round(ctx context.Context) error {
 		case m.failures >= minFailures:
 			fault = m.err
 		}
-		m.alone, m.due = false, time.Now().Add(w.backoff(m.failures))
+		m.othersAccepted, m.due = false, time.Now().Add(w.backoff(m.failures))
 	}
 	w.messages = slices.DeleteFunc(w.messages, func(m *message) bool { return m.done })
-	if taken {
-		w.otherTaken()
+	if accepted {
+		w.markReceiverHealthy()
 	} else if fault != nil {
-		w.failed(ctx, fault)
+		w.recordFailure(ctx, fault)
 	}
 	return nil
 }
@@ -158,7 +157,7 @@ func (w *window) attempt(ctx context.Context) (due []*message, err error) {
 			continue
 		}
 		if m.failures > 0 {
-			if m.part, m.done, err = w.current(ctx, m.part.ID); err != nil {
+			if m.part, m.done, err = w.reloadPart(ctx, m.part.ID); err != nil {
 				return nil, err
 			}
 		}
@@ -167,7 +166,7 @@ func (w *window) attempt(ctx context.Context) (due []*message, err error) {
 		}
 	}
 	var g errgroup.Group
-	g.SetLimit(atOnce)
+	g.SetLimit(maxParallel)
 	for _, m := range due {
 		g.Go(func() error {
 			m.err = w.post(ctx, m.part)

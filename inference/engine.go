@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -49,7 +50,7 @@ type Engine struct {
 	metrics *metrics
 	batcher *Batcher
 	threads []*thread
-	repeats *repeats
+	repeats *frozen.History
 	prints  *imaging.Fingerprinter
 	limits  imaging.Limits
 	gate    *gate
@@ -80,7 +81,7 @@ func New(config Config, rt Runtime, repo *models.Repository, node string, log *s
 	config = config.orDefault()
 	e := &Engine{
 		node: node, runtime: rt, models: repo, log: log, metrics: newMetrics(reg), limits: config.Image, planning: config.Planning,
-		repeats: newRepeats(maxHistories), prints: imaging.NewFingerprinter(), gate: newGate(config.Threads, config.Queue),
+		repeats: frozen.NewHistory(), prints: imaging.NewFingerprinter(), gate: newGate(config.Threads, config.Queue),
 		instances: map[pair]*instance{}, loaded: map[string]*loaded{}, states: map[string]*Status{},
 	}
 	var err error

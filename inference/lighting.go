@@ -28,8 +28,8 @@ type lightingMonitor struct {
 }
 
 type lightingSource struct {
-	camera
-	view string // each may have its own lamp
+	camera inspection.CameraName
+	view   string // each may have its own lamp
 }
 
 type lightingHistory struct {
@@ -43,7 +43,7 @@ func (m *lightingMonitor) observe(f *inspection.Frame, deviation string, now tim
 	if f.Simulated {
 		return
 	}
-	source := lightingSource{camera{f.Key.Line, f.Key.Station, f.Key.Camera}, f.View}
+	source := lightingSource{f.Key.CameraName(), f.View}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h := m.sources[source]
@@ -69,7 +69,7 @@ func (m *lightingMonitor) warnings(now time.Time) (out []string) {
 		if bits.OnesCount16(h.deviated) < lightingQuorum {
 			continue
 		}
-		name := s.line + "/" + s.station + "/" + s.camera.camera
+		name := s.camera.String()
 		if s.view != "" {
 			name += ", view " + s.view
 		}

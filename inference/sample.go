@@ -99,7 +99,7 @@ func (s *sample) decode(t *thread) error {
 		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
 	}
 	if s.in.recipe.Image.RefuseRepeated {
-		s.facts.Repeated = s.engine.repeats.see(s.key, s.engine.prints.Of(p)) || s.repeated
+		s.facts.Repeated = s.engine.repeats.Observe(s.key, s.engine.prints.Of(p)) || s.repeated
 	}
 	return nil
 }

@@ -6,18 +6,19 @@ import (
 	"time"
 )
 
-// Act is the last decision about a thing that all nodes of a cluster are to know alike, such as the key of a camera.
+// Act is the latest version of an administrative record that all nodes of a cluster share: an API key, a user account
+// or a certificate. It is a row of the table acts.
 type Act struct {
-	Kind  string // what the thing is; it says how Body is read
-	Name  string // which one
-	Count int    // decisions about the thing, this one included
-	By    string // who decided
+	Kind  string // record type; determines the format of Body
+	Name  string // unique within Kind
+	Count int    // version, from 1
+	By    string // author of this version
 	At    time.Time
 	Body  []byte
 }
 
-// Supersedes reports whether a counts and b does not: it is the later decision about the same thing. Of two that were
-// made at the same time on two nodes, every node chooses the same one.
+// Supersedes reports whether a is a later version than b of the same record. Concurrent versions are ordered
+// identically on all nodes.
 func (a Act) Supersedes(b Act) bool {
 	return cmp.Or(cmp.Compare(a.Count, b.Count), a.At.Compare(b.At), cmp.Compare(a.By, b.By), bytes.Compare(a.Body, b.Body)) > 0
 }

@@ -2,9 +2,8 @@ package inspection
 
 import "sync/atomic"
 
-// Buffer is a frame's image bytes. It is immutable and reference counted: whoever keeps it beyond the call that handed
-// it over takes a reference with Ref and gives it back with Release; the last Release hands the memory back to where it
-// came from.
+// Buffer holds a frame's image bytes. It is immutable and reference counted. Code that keeps it beyond a call must use
+// Ref and Release. The last Release frees the memory.
 type Buffer struct {
 	data []byte
 	refs atomic.Int64

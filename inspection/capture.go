@@ -15,14 +15,14 @@ func (i Instant) Sub(earlier Instant) time.Duration {
 	return time.Duration(i-earlier) * time.Microsecond
 }
 
-// MaxAge bounds ages and doubts, so that sums of them cannot overflow. As a doubt it means "any time before".
+// MaxAge bounds Capture.Age and Capture.Doubt, so that sums cannot overflow. As a Doubt it means "at any earlier time".
 const MaxAge = 60 * 365 * 24 * time.Hour
 
 // Capture is what a node knows of when and by whom an image was taken.
 type Capture struct {
 	Received time.Time     // by the node's monotonic clock
 	Age      time.Duration // at receipt: the image is at least this old
-	Doubt    time.Duration // it may be older by this much
+	Doubt    time.Duration // uncertainty: it may be older by this much
 	Host     string        // the sender's network address, without port
 	Conflict Conflict
 	Order    Instant // Since of the job order that gave the frame its recipe; 0: none did
@@ -31,7 +31,7 @@ type Capture struct {
 // Conflict says whether another camera claimed the same line, station and view when a frame came.
 type Conflict uint8
 
-// The conflicts, by what tells the cameras apart.
+// The conflicts, by how the two cameras differ.
 const (
 	NoConflict      Conflict = iota
 	ConflictCamera           // their names or hosts

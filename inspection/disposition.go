@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// DispositionKind is a person's word on a result.
+// DispositionKind is the type of an operator's decision on a result.
 type DispositionKind string
 
-// The dispositions. The first two speak of one defect, Escape of a defect that nobody called, Withdrawn of another
-// word, the rest of the frame.
+// The kinds of disposition. RealDefect and FalseCall refer to one defect, Escape to a missed defect, Withdrawn to
+// another disposition, and the others to the whole frame.
 const (
 	RealDefect   DispositionKind = "real"
 	FalseCall    DispositionKind = "false_call"
@@ -24,22 +24,21 @@ const (
 // MaxComment bounds the comment of a Disposition in bytes.
 const MaxComment = 1000
 
-// Disposition references a result, and for RealDefect and FalseCall one defect of one of its judgements, and overwrites
-// neither.
+// Disposition is an operator's decision on a result or on one of its defects. It is appended and overwrites nothing.
 type Disposition struct {
-	ID        string          `json:"id"` // made by who said it; within a result one id is one word
+	ID        string          `json:"id"` // idempotency key from the client, unique per result
 	Kind      DispositionKind `json:"kind"`
 	Judgement int             `json:"judgement,omitempty"` // index into the result's judgements
 	DefectID  int             `json:"defect_id,omitempty"` // Defect.ID within it
-	Of        string          `json:"of,omitempty"`        // of Withdrawn: the id of the word that is taken back
-	Class     string          `json:"class,omitempty"`     // what the person says it is, a class of the recipe
+	Of        string          `json:"of,omitempty"`        // for Withdrawn: id of the withdrawn disposition
+	Class     string          `json:"class,omitempty"`     // recipe class chosen by the operator
 	Code      string          `json:"code,omitempty"`      // the plant's code for it
-	// of Escape: where it is, in pixels of the frame; zero where nobody drew it
+	// Box locates an Escape in frame pixels. It is zero if none was drawn.
 	Box      Box       `json:"box,omitzero"`
-	Blind    bool      `json:"blind,omitempty"` // the person had not been shown what the model said
+	Blind    bool      `json:"blind,omitempty"` // made without seeing the model's output
 	Operator string    `json:"operator"`
 	Comment  string    `json:"comment,omitempty"`
-	At       time.Time `json:"at"` // when it was recorded, for people to read; it orders nothing
+	At       time.Time `json:"at"` // time of recording; not used for ordering
 	// Revision is that of the result, or of the part, as the author saw it; 0 where none was stated. See Admit.
 	Revision uint64 `json:"revision,omitempty"`
 }
@@ -56,79 +55,79 @@ func (d Disposition) Validate() error {
 	ofDefect := d.Kind == RealDefect || d.Kind == FalseCall
 	switch {
 	case d.Operator == "":
-		return fmt.Errorf("%w: operator is empty: a word names the person who said it", ErrInvalid)
+		return fmt.Errorf("%w: operator is empty: name the author of the disposition", ErrInvalid)
 	case d.ID == "":
-		return fmt.Errorf("%w: a word has no id: give each its own, such as a random UUID, so that one that is sent again counts once", ErrInvalid)
+		return fmt.Errorf("%w: a disposition has no id: give each its own, such as a random UUID, so that a retry counts once", ErrInvalid)
 	case !slices.Contains([]DispositionKind{RealDefect, FalseCall, Escape, Withdrawn, Inconclusive, JudgedGood, JudgedBad}, d.Kind):
 		return fmt.Errorf("%w: kind %q: use real, false_call, escape, inconclusive, judged_good, judged_bad or withdrawn", ErrInvalid, d.Kind)
 	case len(d.Comment) > MaxComment:
 		return fmt.Errorf("%w: comment has %d bytes: write at most %d", ErrInvalid, len(d.Comment), MaxComment)
 	case !ofDefect && (d.Judgement != 0 || d.DefectID != 0):
-		return fmt.Errorf("%w: %s speaks of no defect: leave judgement and defect_id out", ErrInvalid, d.Kind)
+		return fmt.Errorf("%w: %s refers to no defect: leave judgement and defect_id out", ErrInvalid, d.Kind)
 	case (d.Kind == Withdrawn) != (d.Of != ""):
-		return fmt.Errorf("%w: kind %s with of %q: withdrawn, and nothing else, names in of the word that it takes back", ErrInvalid, d.Kind, d.Of)
+		return fmt.Errorf("%w: kind %s with of %q: set of, the id of the disposition to cancel, for withdrawn and for no other kind", ErrInvalid, d.Kind, d.Of)
 	case d.Box == Box{}:
 		return nil
 	case d.Kind != Escape:
-		return fmt.Errorf("%w: %s has a box: only an escape has a place of its own", ErrInvalid, d.Kind)
+		return fmt.Errorf("%w: %s has a box: only an escape may have one", ErrInvalid, d.Kind)
 	case !finite(d.Box.X1, d.Box.Y1, d.Box.X2, d.Box.Y2) || d.Box.W() <= 0 || d.Box.H() <= 0:
 		return fmt.Errorf("%w: box %v has no area: give x1 < x2 and y1 < y2 in pixels of the frame", ErrInvalid, d.Box)
 	}
 	return nil
 }
 
-// OfWhole reports whether a word can be said of a part, and so of each of its frames: it speaks of no defect and of no
-// place.
-func (d Disposition) OfWhole() bool {
+// AppliesToWholeFrame reports whether d refers to no defect or location. Only such a disposition can be applied to a
+// part.
+func (d Disposition) AppliesToWholeFrame() bool {
 	return slices.Contains([]DispositionKind{JudgedGood, JudgedBad, Inconclusive, Withdrawn}, d.Kind)
 }
 
-// Standing returns the words that count: without those that were withdrawn, and without the withdrawals. A withdrawal
-// takes back the word before it that has the id, and may be withdrawn itself: then that word stands again.
-func Standing(ds []Disposition) []Disposition {
-	gone := make([]bool, len(ds))
+// ActiveDispositions returns ds without withdrawals and withdrawn dispositions. A withdrawal cancels the earlier
+// disposition with its Of id. Withdrawing a withdrawal restores that disposition.
+func ActiveDispositions(ds []Disposition) []Disposition {
+	withdrawn := make([]bool, len(ds))
 	for i, d := range slices.Backward(ds) {
 		if d.Kind != Withdrawn {
 			continue
 		}
-		if !gone[i] {
+		if !withdrawn[i] {
 			if at := slices.IndexFunc(ds[:i], func(w Disposition) bool { return w.ID == d.Of }); at >= 0 {
-				gone[at] = true
+				withdrawn[at] = true
 			}
 		}
-		gone[i] = true
+		withdrawn[i] = true
 	}
-	var stand []Disposition
+	var active []Disposition
 	for i, d := range ds {
-		if !gone[i] {
-			stand = append(stand, d)
+		if !withdrawn[i] {
+			active = append(active, d)
 		}
 	}
-	return stand
+	return active
 }
 
-// Open reports whether a person has still to decide on a frame: there is no word on it as a whole, and a called defect
-// has none, or the verdict is neither PASS nor a person's. It takes what Effective takes. A shadow's defects need no
-// word.
-func Open(js []Judgement, announced []Announcement, ds []Disposition) bool {
-	stand := Standing(ds)
-	said := map[target]bool{}
-	for _, d := range stand {
+// NeedsReview reports whether a frame awaits an operator's decision. A whole-frame disposition ends the review. Without
+// one, review is needed if a called defect has no disposition, or if the verdict is neither PASS nor an operator's.
+// Shadow judgements are ignored. The arguments are those of Effective.
+func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) bool {
+	active := ActiveDispositions(ds)
+	said := map[defectRef]bool{}
+	for _, d := range active {
 		switch d.Kind {
 		case JudgedGood, JudgedBad, Inconclusive:
 			return false
 		case RealDefect, FalseCall:
-			said[target{d.Judgement, d.DefectID}] = true
+			said[defectRef{d.Judgement, d.DefectID}] = true
 		case Escape, Withdrawn: // they decide no called defect
 		}
 	}
 	for i, j := range js {
 		for _, d := range j.Defects {
-			if d.Called && j.Role != RoleShadow && !said[target{i, d.ID}] {
+			if d.Called && j.Role != RoleShadow && !said[defectRef{i, d.ID}] {
 				return true
 			}
 		}
 	}
-	e := Effective(js, announced, stand)
+	e := Effective(js, announced, active)
 	return e.Verdict != Pass && e.Source != SourceOperator
 }

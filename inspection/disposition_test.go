@@ -38,14 +38,14 @@ func TestAWithdrawnWordWasNeverSaid(t *testing.T) {
 		if got, want := undone.effect(), never.effect(); got != want {
 			t.Fatalf("got %v with the word taken back, %v had it never been said", got, want)
 		}
-		if got, want := Open(undone.js, undone.as, undone.ds), Open(never.js, never.as, never.ds); got != want {
+		if got, want := NeedsReview(undone.js, undone.as, undone.ds), NeedsReview(never.js, never.as, never.ds); got != want {
 			t.Fatalf("open: got %v with the word taken back, %v had it never been said", got, want)
 		}
-		if got, want := Standing(undone.ds), Standing(never.ds); !slices.Equal(got, want) {
+		if got, want := ActiveDispositions(undone.ds), ActiveDispositions(never.ds); !slices.Equal(got, want) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 		again := append(undone.ds, Disposition{ID: "redo", Kind: Withdrawn, Of: "undo"})
-		if got, want := Standing(again), Standing(k.ds); !slices.Equal(got, want) {
+		if got, want := ActiveDispositions(again), ActiveDispositions(k.ds); !slices.Equal(got, want) {
 			t.Fatalf("the undo taken back: got %v, want %v", got, want)
 		}
 	})
@@ -78,7 +78,7 @@ func TestOpen(t *testing.T) {
 		{"a missed defect of a good frame", []Judgement{model(Pass)}, []Disposition{word(1, Escape)}, false},
 		{"a refused picture whose defect was a false call", []Judgement{model(Fail, Fail).from(SourceRule)}, []Disposition{word(1, FalseCall, 0, 1)}, true},
 	} {
-		if got := Open(tt.js, nil, tt.ds); got != tt.want {
+		if got := NeedsReview(tt.js, nil, tt.ds); got != tt.want {
 			t.Errorf("%s: got open %v, want %v", tt.name, got, tt.want)
 		}
 	}
@@ -100,12 +100,12 @@ func TestADispositionIsChecked(t *testing.T) {
 		{good, func(d *Disposition) { d.Operator = "" }, "operator is empty"},
 		{good, func(d *Disposition) { d.ID = "" }, "no id"},
 		{good, func(d *Disposition) { d.Kind = "fine" }, `kind "fine"`},
-		{good, func(d *Disposition) { d.Kind = JudgedGood }, "speaks of no defect"},
-		{good, func(d *Disposition) { d.Of = "b" }, "withdrawn, and nothing else"},
+		{good, func(d *Disposition) { d.Kind = JudgedGood }, "refers to no defect"},
+		{good, func(d *Disposition) { d.Of = "b" }, "for no other kind"},
 		{good, func(d *Disposition) { d.Box = escape.Box }, "has a box"},
 		{good, func(d *Disposition) { d.Comment = strings.Repeat("x", MaxComment+1) }, "comment has 1001 bytes"},
 		{good, func(d *Disposition) { d.Class = "a\nb" }, "class"},
-		{escape, func(d *Disposition) { d.Kind = Withdrawn }, "withdrawn, and nothing else"},
+		{escape, func(d *Disposition) { d.Kind = Withdrawn }, "for no other kind"},
 		{escape, func(d *Disposition) { d.Box.X2 = 1 }, "no area"},
 		{escape, func(d *Disposition) { d.Box.X2 = math.Inf(1) }, "no area"},
 	} {

@@ -5,64 +5,63 @@ import (
 	"slices"
 )
 
-// Effective folds everything that is known of one frame into its effective verdict. It does not depend on the order of
-// js or announced (beyond the indices that dispositions name).
+// Effective combines everything known about a frame into its effective verdict. The order of js and announced does not
+// matter, except that dispositions refer to judgements by index.
 //
-// The evidence comes first. The verdict is the most careful of every announcement and of every judgement that is no
-// shadow; nothing at all is UNDETERMINED. A judgement never counts milder than its called defects ask for. PASS counts
-// only from a judgement whose source is SourceModel, and as an announcement only where a primary judgement of a model
-// says PASS, for a later one cannot be what was announced; any other PASS counts as UNDETERMINED. So evidence that
-// comes late can harden and never soften.
+// Evidence is combined first. The verdict is the strictest of all announcements and non-shadow judgements, or
+// UNDETERMINED if there are none. A judgement is at least as strict as its called defects. A PASS judgement needs
+// SourceModel, and a PASS announcement needs a primary model judgement of PASS. Any other PASS counts as UNDETERMINED.
+// So late evidence can only make a verdict stricter.
 //
-// A person's words rule over the evidence. They count in the order of ds, never by a clock, and the last on a target
-// wins; a word that was overtaken counts as never said. A false call takes its defect out of the evidence. A judgement
-// falls to what its remaining called defects ask for, and one that failed by count only when all of them are false
-// calls; it falls to PASS only where a model's word stood alone, and to UNDETERMINED where Judge had refused picture or
-// output (SourceRule). Fallbacks, the camera's own announcements and UNDETERMINED are not explained by defects and
-// stay. An announcement of REVIEW or FAIL with SourceModel repeats a model's verdict and falls with it.
+// Dispositions override evidence. They apply in the order of ds, never by timestamp, and the last one on a target wins.
+// A false call removes its defect from the evidence, and the judgement drops to the verdict of its remaining called
+// defects. A judgement that failed by count drops only if all are false calls. It can drop to PASS only with
+// SourceModel, and to UNDETERMINED if Judge refused the image or output (SourceRule). False calls do not affect
+// fallbacks, camera announcements or UNDETERMINED. An announcement of REVIEW or FAIL with SourceModel repeats a model's
+// verdict and drops with it.
 //
-//	target      word           effect
-//	frame       judged_good    PASS, over all that was said before it and over the evidence
+//	target      disposition    effect
+//	frame       judged_good    PASS, overriding earlier dispositions and the evidence
 //	frame       judged_bad     FAIL
 //	frame       inconclusive   the evidence with the false calls taken out, at least REVIEW
 //	a defect    real           FAIL, also when it comes after judged_good; an earlier one yields to judged_good
 //	a defect    false_call     the defect no longer counts; judged_bad, inconclusive and escape outlast it
 //	no defect   escape         FAIL, also when it comes after judged_good; an earlier one yields to judged_good
-//	a word      withdrawn      as if that word had never been said
+//	earlier one withdrawn      cancels that disposition
 //
-// A word that names no defect of js softens nothing, and a kind that is none of these is not heard.
+// A false call on a defect that is not in js has no effect. Unknown kinds are ignored.
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
-	w := listen(ds)
+	w := applyDispositions(ds)
 	if w.bad {
 		return Effect{Verdict: Fail, Source: SourceOperator, Reason: ReasonDefect}
 	}
 	if w.frame == JudgedGood {
 		return Effect{Verdict: Pass, Source: SourceOperator}
 	}
-	e := evidence(js, announced, w)
-	if w.frame == Inconclusive && Review.MoreCareful(e.Verdict) {
+	e := combineEvidence(js, announced, w)
+	if w.frame == Inconclusive && Review.StricterThan(e.Verdict) {
 		return Effect{Verdict: Review, Source: SourceOperator}
 	}
 	return e
 }
 
-// target names one defect.
-type target struct{ judgement, defect int }
+// defectRef names one defect.
+type defectRef struct{ judgement, defect int }
 
-// words is what stands of the dispositions.
-type words struct {
-	frame DispositionKind     // the ruling word on the frame, empty when there is none
-	bad   bool                // judged_bad rules, or a real defect or an escape stands
-	falls map[target]struct{} // defects whose latest word is false_call
+// reviewState is the net effect of a frame's dispositions.
+type reviewState struct {
+	frame      DispositionKind        // the last whole-frame disposition; empty: none
+	bad        bool                   // a judged_bad, real defect or escape applies
+	falseCalls map[defectRef]struct{} // defects whose last disposition is false_call
 }
 
-func listen(ds []Disposition) words {
-	ds = Standing(ds)
-	w := words{falls: map[target]struct{}{}}
-	real := map[target]int{} // to the place of the word in the order
+func applyDispositions(ds []Disposition) reviewState {
+	ds = ActiveDispositions(ds)
+	w := reviewState{falseCalls: map[defectRef]struct{}{}}
+	real := map[defectRef]int{} // values are indexes into ds
 	frameAt, escapeAt := -1, -1
 	for at, d := range ds {
-		t := target{d.Judgement, d.DefectID}
+		t := defectRef{d.Judgement, d.DefectID}
 		switch d.Kind {
 		case JudgedGood, JudgedBad, Inconclusive:
 			w.frame, frameAt = d.Kind, at
@@ -70,14 +69,14 @@ func listen(ds []Disposition) words {
 			escapeAt = at
 		case RealDefect:
 			real[t] = at
-			delete(w.falls, t)
+			delete(w.falseCalls, t)
 		case FalseCall:
 			delete(real, t)
-			w.falls[t] = struct{}{}
-		case Withdrawn: // Standing has applied it
+			w.falseCalls[t] = struct{}{}
+		case Withdrawn: // already applied by ActiveDispositions
 		}
 	}
-	since := -1 // only a judged_good that rules takes back what was said before it
+	since := -1 // only a final judged_good cancels earlier dispositions
 	if w.frame == JudgedGood {
 		since = frameAt
 	}
@@ -88,22 +87,22 @@ func listen(ds []Disposition) words {
 	return w
 }
 
-// evidence folds judgements and announcements, with the false calls taken out.
-func evidence(js []Judgement, announced []Announcement, w words) Effect {
-	var claims []Effect
+// combineEvidence combines judgements and announcements, excluding false calls.
+func combineEvidence(js []Judgement, announced []Announcement, w reviewState) Effect {
+	var effects []Effect
 	inferred := false  // a primary model judgement says PASS
-	repeatable := Pass // the most careful verdict that a model's called defects explain
+	repeatable := Pass // the strictest verdict that a model's called defects explain
 	for i, j := range js {
 		if j.Role == RoleShadow {
 			continue
 		}
-		claims = append(claims, claim(i, j, w.falls))
+		effects = append(effects, effectWithoutFalseCalls(i, j, w.falseCalls))
 		if j.Source != SourceModel {
 			continue
 		}
-		if v := weigh(j); v == Pass {
+		if v := baseVerdict(j); v == Pass {
 			inferred = inferred || j.Role == RolePrimary
-		} else if j.explained() && v.MoreCareful(repeatable) {
+		} else if j.explainedByDefects() && v.StricterThan(repeatable) {
 			repeatable = v
 		}
 	}
@@ -112,68 +111,68 @@ func evidence(js []Judgement, announced []Announcement, w words) Effect {
 		switch {
 		case !a.Verdict.Valid(), a.Verdict == Pass && !inferred:
 			e.Verdict = Undetermined
-		case a.Source == SourceModel && (a.Verdict == Review || a.Verdict == Fail) && !a.Verdict.MoreCareful(repeatable):
-			continue // says again what a judgement among the claims says
+		case a.Source == SourceModel && (a.Verdict == Review || a.Verdict == Fail) && !a.Verdict.StricterThan(repeatable):
+			continue // repeats a judgement that is already in effects
 		}
-		claims = append(claims, e)
+		effects = append(effects, e)
 	}
-	if len(claims) == 0 {
+	if len(effects) == 0 {
 		return Effect{}
 	}
-	return slices.MaxFunc(claims, compareEffects)
+	return slices.MaxFunc(effects, compareEffects)
 }
 
-// weigh returns what a judgement counts for before a person spoke.
-func weigh(j Judgement) Verdict {
+// baseVerdict returns a judgement's verdict before dispositions.
+func baseVerdict(j Judgement) Verdict {
 	v := j.Verdict
 	if !v.Valid() || (v == Pass && j.Source != SourceModel) {
 		v = Undetermined
 	}
 	for _, d := range j.Defects {
 		if d.Called {
-			v = MostCareful(v, d.Verdict)
+			v = Strictest(v, d.Verdict)
 		}
 	}
 	return v
 }
 
-// explained reports whether the judgement's verdict stands on called defects alone: a model's, REVIEW or FAIL.
-func (j Judgement) explained() bool {
+// explainedByDefects reports whether the judgement is a model's REVIEW or FAIL with called defects.
+func (j Judgement) explainedByDefects() bool {
 	return j.Source == SourceModel && (j.Verdict == Review || j.Verdict == Fail) &&
 		slices.ContainsFunc(j.Defects, func(d Defect) bool { return d.Called })
 }
 
-// claim returns what a judgement counts for once the false calls are taken out.
-func claim(index int, j Judgement, falls map[target]struct{}) Effect {
-	whole := weigh(j)
+// effectWithoutFalseCalls returns a judgement's effect after removing false calls.
+func effectWithoutFalseCalls(index int, j Judgement, falseCalls map[defectRef]struct{}) Effect {
+	whole := baseVerdict(j)
 	e := Effect{Verdict: whole, Source: j.Source, Reason: j.Reason}
 	if j.Source != SourceModel && j.Source != SourceRule {
 		return e
 	}
 	all, rest := Pass, Pass
-	called, fallen := 0, 0
+	called, dismissed := 0, 0
 	for _, d := range j.Defects {
 		if !d.Called {
 			continue
 		}
 		called++
-		all = MostCareful(all, d.Verdict)
-		if _, ok := falls[target{index, d.ID}]; ok {
-			fallen++
+		all = Strictest(all, d.Verdict)
+		if _, ok := falseCalls[defectRef{index, d.ID}]; ok {
+			dismissed++
 		} else {
-			rest = MostCareful(rest, d.Verdict)
+			rest = Strictest(rest, d.Verdict)
 		}
 	}
 	switch {
-	case fallen == 0:
+	case dismissed == 0:
 		return e
-	case fallen < called && (whole != all || j.Reason == ReasonCount):
-		return e // more than the defects alone spoke, a count for one
+	case dismissed < called && (whole != all || j.Reason == ReasonCount):
+		return e // the verdict has a further cause, such as a count limit
 	case j.Source != SourceModel || j.Verdict == Undetermined || !j.Verdict.Valid():
-		rest = MostCareful(rest, Undetermined)
+		rest = Strictest(rest, Undetermined)
 	}
-	if rest.MoreCareful(whole) {
-		return e // a refused REVIEW, which no room makes
+	if rest.StricterThan(whole) {
+		return e // REVIEW with SourceRule, which no package produces
 	}
 	e.Verdict = rest
 	if rest == Pass {
@@ -182,10 +181,10 @@ func claim(index int, j Judgement, falls map[target]struct{}) Effect {
 	return e
 }
 
-// sourcePreference says who is named where several ask for the same verdict.
+// sourcePreference selects the reported source when several give the same verdict.
 var sourcePreference = [...]int{SourceOperator: 4, SourceModel: 3, SourceRule: 2, SourceCamera: 1, SourceFallback: 0}
 
-// compareEffects orders by care; the rest only makes the choice independent of order.
+// compareEffects orders by strictness. The other keys only make the result deterministic.
 func compareEffects(a, b Effect) int {
 	return cmp.Or(
 		cmp.Compare(a.Verdict.rank(), b.Verdict.rank()),

@@ -145,7 +145,7 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 			if j.Role == RoleShadow {
 				continue
 			}
-			if (j.Verdict == Undetermined || !j.Verdict.Valid() || j.Source != SourceModel && j.Source != SourceRule && j.Verdict != Pass) && milder(after, MostCareful(j.Verdict)) {
+			if (j.Verdict == Undetermined || !j.Verdict.Valid() || j.Source != SourceModel && j.Source != SourceRule && j.Verdict != Pass) && milder(after, Strictest(j.Verdict)) {
 				t.Fatalf("got %v over %v of %v", after, j.Verdict, j.Source)
 			}
 			for _, d := range j.Defects {

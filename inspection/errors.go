@@ -2,7 +2,7 @@ package inspection
 
 import "errors"
 
-// Sentinel errors. Rooms wrap them with what they were doing; server turns them into gRPC and HTTP codes in one place.
+// Sentinel errors. Packages wrap them with context; server maps them to gRPC and HTTP codes in one place.
 var (
 	// ErrInvalid marks input that breaks a rule; the message names the field and the remedy.
 	ErrInvalid = errors.New("invalid")
@@ -20,7 +20,7 @@ var (
 	ErrDeadline = errors.New("deadline exceeded")
 	// ErrFrameConflict: a frame key came back with another image than the one recorded under it.
 	ErrFrameConflict = errors.New("same frame key with another image")
-	// ErrImage: the image cannot be decoded without doubt (truncated, damaged, wrong size or channels).
+	// ErrImage: the image is truncated or damaged, or has the wrong size or channels.
 	ErrImage = errors.New("bad image")
 	// ErrImageTooLarge: the image's header declares more pixels or bytes than the limits allow. It is an ErrImage.
 	ErrImageTooLarge = errImageTooLarge{}
@@ -30,19 +30,19 @@ var (
 	ErrDiskFull = errors.New("disk full")
 	// ErrUnavailable: a resource that the program was built or installed without (OpenCV, ONNX Runtime).
 	ErrUnavailable = errors.New("unavailable")
-	// ErrExists: there is another one of that name already.
+	// ErrExists: the name or id is already in use.
 	ErrExists = errors.New("exists already")
-	// ErrRefused: what was asked for cannot be done as things stand; the message says what stands in the way.
+	// ErrRefused: a precondition is not met; the message says which.
 	ErrRefused = errors.New("refused")
 	// ErrStale: a disposition was made without knowledge of the current state; its author has to look again.
 	ErrStale = errors.New("stale disposition")
-	// ErrUnauthenticated: who calls did not prove who he is, and has to.
+	// ErrUnauthenticated: the call needs a valid credential and has none.
 	ErrUnauthenticated = errors.New("no valid credential")
-	// ErrForbidden: who calls is known and may not do that.
+	// ErrForbidden: the caller is authenticated and lacks the right.
 	ErrForbidden = errors.New("not allowed")
 	// ErrGolden: a model does not give the answers on this device that its golden set expects.
 	ErrGolden = errors.New("golden check failed")
-	// ErrClosed: the room was closed.
+	// ErrClosed: the component was closed.
 	ErrClosed = errors.New("closed")
 )
 

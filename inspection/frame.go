@@ -8,7 +8,7 @@ import (
 // ImageFormat says how an image's bytes are encoded.
 type ImageFormat uint8
 
-// The formats that a node takes. FormatUnknown is refused.
+// The formats that a node accepts. FormatUnknown is refused.
 const (
 	FormatUnknown ImageFormat = iota
 	FormatJPEG
@@ -18,7 +18,7 @@ const (
 
 var formatNames = [...]string{FormatUnknown: "unknown", FormatJPEG: "jpeg", FormatPNG: "png", FormatRaw: "raw"}
 
-// String returns the format's name in small letters.
+// String returns the format's name in lower case.
 func (f ImageFormat) String() string { return enumName(formatNames[:], uint8(f), "ImageFormat") }
 
 // ParseImageFormat reads a name as String writes it.
@@ -39,7 +39,7 @@ func (f *ImageFormat) UnmarshalText(b []byte) (err error) {
 // PixelFormat is a GenICam PFNC pixel format code, for raw images.
 type PixelFormat uint32
 
-// The raw pixel formats that a node takes, with their PFNC codes.
+// The supported raw pixel formats, with their PFNC codes.
 const (
 	Mono8    PixelFormat = 0x01080001
 	RGB8     PixelFormat = 0x02180014
@@ -50,7 +50,7 @@ const (
 	BayerBG8 PixelFormat = 0x0108000B
 )
 
-// BytesPerPixel returns the size of one pixel of a raw image, and 0 for a format that is not taken.
+// BytesPerPixel returns the size of one raw pixel, or 0 for an unsupported format.
 func (p PixelFormat) BytesPerPixel() int {
 	switch p {
 	case Mono8, BayerRG8, BayerGR8, BayerGB8, BayerBG8:
@@ -61,9 +61,8 @@ func (p PixelFormat) BytesPerPixel() int {
 	return 0
 }
 
-// Image is a picture as the camera sent it. Width, Height, Stride (bytes from one row to the next) and PixelFormat are
-// required for FormatRaw; for the others the header inside the bytes rules, and a Width or Height that is set must
-// agree.
+// Image is an image as the camera sent it. FormatRaw requires Width, Height, Stride (bytes per row) and PixelFormat.
+// For other formats the file header is authoritative, and Width and Height must match it if set.
 type Image struct {
 	Format      ImageFormat
 	PixelFormat PixelFormat
@@ -73,7 +72,7 @@ type Image struct {
 	Data        *Buffer
 }
 
-// Validate checks what can be told without decoding.
+// Validate checks the image without decoding it.
 func (im Image) Validate() error {
 	if im.Data.Len() == 0 {
 		return fmt.Errorf("%w: image data is empty", ErrImage)
@@ -95,7 +94,7 @@ func (im Image) validateRaw() error {
 	bpp := im.PixelFormat.BytesPerPixel()
 	switch {
 	case bpp == 0:
-		return fmt.Errorf("%w: pixel format %#08x is not taken: send Mono8, RGB8, BGR8 or an 8-bit Bayer pattern (PFNC codes)", ErrImage, uint32(im.PixelFormat))
+		return fmt.Errorf("%w: pixel format %#08x is not supported: send Mono8, RGB8, BGR8 or an 8-bit Bayer pattern (PFNC codes)", ErrImage, uint32(im.PixelFormat))
 	case im.Width == 0 || im.Height == 0:
 		return fmt.Errorf("%w: a raw image needs width and height", ErrImage)
 	case im.Stride < im.Width*bpp:
@@ -107,19 +106,19 @@ func (im Image) validateRaw() error {
 	return nil
 }
 
-// Frame is one image of one part from one camera, with what the line knows of it.
+// Frame is one image of one part from one camera, with its production metadata.
 type Frame struct {
 	Key        FrameKey
 	Attempt    int    // deliveries of this frame that ended without any answer, plus one
 	View       string // which side or light of the part the frame shows
 	Reference  string // key of the defect-free template to compare with; empty means View
 	Serial     string // the part's serial; may come later
-	RunID      string // one measurement of a part; again means a new run
+	RunID      string // one measurement of a part; a re-measurement has a new id
 	Lot        string // production batch
 	WorkOrder  string
 	Product    string
 	Recipe     string        // the recipe's name
-	CapturedAt time.Time     // the camera's wall clock: it can only raise doubt about Age
+	CapturedAt time.Time     // the camera's wall clock; only used to cross-check Age
 	Age        time.Duration // since the image was taken, by the sender's monotonic clock; 0: not known
 	Capture    Capture       // set by the node that receives the frame
 	Encoder    *int64        // encoder position at capture, if the line has one

@@ -79,7 +79,7 @@ func TestImageValidate(t *testing.T) {
 		{"one byte short", Image{Format: FormatRaw, PixelFormat: Mono8, Width: 3, Height: 2, Stride: 4, Data: bytesOf(6)}, "needs 7 to 8"},
 		{"one byte over", Image{Format: FormatRaw, PixelFormat: Mono8, Width: 3, Height: 2, Stride: 4, Data: bytesOf(9)}, "needs 7 to 8"},
 		{"stride below a row", Image{Format: FormatRaw, PixelFormat: BGR8, Width: 3, Height: 2, Stride: 8, Data: bytesOf(18)}, "stride 8 is less"},
-		{"unknown pixel format", Image{Format: FormatRaw, PixelFormat: 0x01100003, Width: 3, Height: 2, Stride: 3, Data: bytesOf(6)}, "0x01100003 is not taken"},
+		{"unknown pixel format", Image{Format: FormatRaw, PixelFormat: 0x01100003, Width: 3, Height: 2, Stride: 3, Data: bytesOf(6)}, "0x01100003 is not supported"},
 		{"raw without size", Image{Format: FormatRaw, PixelFormat: Mono8, Stride: 3, Data: bytesOf(6)}, "needs width and height"},
 	}
 	for _, tt := range tests {

@@ -142,7 +142,7 @@ func genJudgement() *rapid.Generator[Judgement] {
 			j.Verdict = Pass
 			for _, d := range j.Defects {
 				if d.Called {
-					j.Verdict = MostCareful(j.Verdict, d.Verdict)
+					j.Verdict = Strictest(j.Verdict, d.Verdict)
 				}
 			}
 		}

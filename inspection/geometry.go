@@ -12,7 +12,7 @@ func finite(xs ...float64) bool {
 	return true
 }
 
-// applies reports whether the region speaks of a view.
+// applies reports whether the region applies to a view.
 func (g Region) applies(view string) bool { return g.View == "" || g.View == view }
 
 // covers reports whether the box lies wholly inside the polygon; lying on its edge is inside. The polygon is simple and
@@ -65,8 +65,8 @@ func (g Region) contains(p Point) bool {
 // cross is positive where p lies on one side of the line from a to b, negative on the other, 0 on it.
 func cross(a, b, p Point) float64 { return (b.X-a.X)*(p.Y-a.Y) - (b.Y-a.Y)*(p.X-a.X) }
 
-// entersOpen reports whether the segment has a point strictly inside the box. Two convex shapes are apart exactly when
-// the x axis, the y axis or the segment's normal parts them, so no division is needed and none can round.
+// entersOpen reports whether the segment has a point strictly inside the box. It tests the separating axes x, y and the
+// segment's normal, which needs no division.
 func entersOpen(p, q Point, b Box) bool {
 	if max(p.X, q.X) <= b.X1 || min(p.X, q.X) >= b.X2 || max(p.Y, q.Y) <= b.Y1 || min(p.Y, q.Y) >= b.Y2 {
 		return false

@@ -7,14 +7,14 @@ import (
 	"slices"
 )
 
-// maxHeatmapSide bounds a heatmap's longer side, in pixels of its own: evidence for an eye, which every result carries.
+// maxHeatmapSide bounds a heatmap's longer side, in heatmap pixels. Heatmaps are only for display, and each result
+// stores one.
 const maxHeatmapSide = 256
 
-// NewHeatmap makes the heatmap of a raw map of width x height values, row by row, that covers area of the frame. Low
-// and High are the range of the values. A map that is longer than 256 on a side is shrunk to that by averaging over
-// areas; the place of the highest value, the first of several, keeps it undiluted, so that the strongest grey value
-// always stands for the map's maximum. The error wraps ErrInvalid: sizes below 1, another number of values, or a value
-// or an area that is not finite. values stay the caller's. encode makes the PNG.
+// NewHeatmap builds a heatmap from a row-major map of width x height scores that covers area of the frame. Low and High
+// are the range of the scores. A map with a side above 256 is downscaled by area averaging, but its first maximum is
+// preserved. values is not retained, and encode writes the PNG. The error wraps ErrInvalid for a size below 1, a wrong
+// number of values, or a non-finite value or area.
 func NewHeatmap(width, height int, values []float32, area Box, encode func(*image.Gray) ([]byte, error)) (*Heatmap, error) {
 	switch {
 	case width < 1 || height < 1 || width > math.MaxInt/height || len(values) != width*height:
@@ -36,8 +36,7 @@ func NewHeatmap(width, height int, values []float32, area Box, encode func(*imag
 	return h, nil
 }
 
-// WithoutPNG returns the heatmap as answers, lists and watches carry it: where it lies and its range, but no picture.
-// Of none it returns none.
+// WithoutPNG returns only the area and range, as answers, lists and watches carry them. It returns nil for nil.
 func (h *Heatmap) WithoutPNG() *Heatmap {
 	if h == nil {
 		return nil
@@ -45,7 +44,7 @@ func (h *Heatmap) WithoutPNG() *Heatmap {
 	return &Heatmap{Area: h.Area, Low: h.Low, High: h.High}
 }
 
-// shrunkSides returns the sides of a map's heatmap, of the same shape as near as whole pixels allow.
+// shrunkSides returns the heatmap size for a map, preserving its aspect ratio.
 func shrunkSides(width, height int) (w, h int) {
 	long := max(width, height)
 	if long <= maxHeatmapSide {
@@ -62,7 +61,7 @@ func (h *Heatmap) paint(pix []uint8, values []float32, x, y span) {
 	if x.from == x.to && y.from == y.to {
 		low, steps := h.Low, h.steps()
 		for i, v := range values {
-			pix[i] = uint8((float64(v)-low)*steps + 0.5) // as grey, of values that lie in the range
+			pix[i] = uint8((float64(v)-low)*steps + 0.5) // like grey, without clamping
 		}
 		return
 	}
@@ -72,7 +71,7 @@ func (h *Heatmap) paint(pix []uint8, values []float32, x, y span) {
 		}
 	}
 	top := slices.Index(values, slices.Max(values))
-	pix[y.place(top/x.from)*x.to+x.place(top%x.from)] = h.grey(h.High)
+	pix[y.target(top/x.from)*x.to+x.target(top%x.from)] = h.grey(h.High)
 }
 
 // steps is how many grey values one unit of score is; 0 where all scores are the same.
@@ -91,20 +90,19 @@ func (h *Heatmap) grey(v float64) uint8 {
 // span is one axis of a map that is shrunk: from pixels become to.
 type span struct{ from, to int }
 
-// place returns the pixel that a pixel of the map goes to, by its centre.
-func (s span) place(i int) int { return (2*i + 1) * s.to / (2 * s.from) }
+// target returns the output pixel that contains the centre of map pixel i.
+func (s span) target(i int) int { return (2*i + 1) * s.to / (2 * s.from) }
 
-// part returns what a pixel covers of the map.
-func (s span) part(i int) (from, to float64) {
+// sourceRange returns the interval of the map that output pixel i covers.
+func (s span) sourceRange(i int) (from, to float64) {
 	scale := float64(s.from) / float64(s.to)
 	return float64(i) * scale, min(float64(i+1)*scale, float64(s.from))
 }
 
-// mean returns the average over what a pixel covers of the map, in which a part of a pixel counts as much as is
-// covered.
+// mean returns the area-weighted average of the map under an output pixel.
 func mean(values []float32, x, y span, column, row int) float64 {
-	x1, x2 := x.part(column)
-	y1, y2 := y.part(row)
+	x1, x2 := x.sourceRange(column)
+	y1, y2 := y.sourceRange(row)
 	sum, weights := 0.0, 0.0
 	for r := int(y1); float64(r) < y2; r++ {
 		high := min(float64(r+1), y2) - max(float64(r), y1)

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// grey decodes a heatmap's picture, which must be 8-bit grey.
+// grey decodes a heatmap's image, which must be 8-bit grey.
 func grey(t interface{ Fatalf(string, ...any) }, h *Heatmap) *image.Gray {
 	img, err := png.Decode(bytes.NewReader(h.PNG))
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Imported describes a run that came from another database. The clocks of that database say nothing here, so its
-// frames may have been taken at any time before the import. Only what it proves itself puts it after another run.
+// Imported describes a run from another database. That database's clocks are not comparable, so its frames may have
+// been captured at any time before the import. Only the facts below can order it after another run.
 type Imported struct {
 	// Replaces has, for each camera session, the last frame of the runs that its database saw superseded.
 	Replaces []RunSource `json:"replaces,omitempty"`
@@ -23,7 +23,7 @@ func (s RunSource) sameSession(o RunSource) bool {
 	return s.Camera == o.Camera && s.Session == o.Session
 }
 
-// Merge adds what another import says of the run, and reports whether that is news. Held is that of the later import.
+// Merge adds another import of the run, and reports whether anything changed. Held is taken from the later import.
 func (im *Imported) Merge(other Imported) (changed bool) {
 	changed = im.Held != other.Held || other.Decided && !im.Decided
 	im.Held, im.Decided, im.Captured = other.Held, im.Decided || other.Decided, cmp.Or(im.Captured, other.Captured)

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Refusal says in one word why a part may not move on. It is part of the wire: never rename one.
+// Refusal is the code for why a part may not move on. The values are part of the API: never rename one.
 type Refusal string
 
-// The refusals, in the order in which they are looked for.
+// The refusals, in the order in which they are checked.
 const (
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // nobody measured the part at this station
 	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
@@ -18,25 +18,25 @@ const (
 	RefusalRecipe       Refusal = "RECIPE"        // it was judged by another recipe
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
 	RefusalIncomplete   Refusal = "INCOMPLETE"    // a view is missing
-	RefusalInDoubt      Refusal = "IN_DOUBT"      // it is good, but a node may know better than the shared database
+	RefusalInDoubt      Refusal = "IN_DOUBT"      // it is PASS, but a node may have unshipped results
 )
 
-// Passage is the answer to whether a part may move on. The zero value is no.
-type Passage struct {
+// InterlockResult says whether a part may move on. The zero value means no.
+type InterlockResult struct {
 	Yes     bool
 	Refusal Refusal // empty with Yes
 	Why     string  // one sentence for a person
 }
 
-// PassageTerms are what the one who asks wants besides a good part. Zero fields want nothing.
-type PassageTerms struct {
+// InterlockTerms are the caller's conditions in addition to PASS. Zero fields impose none.
+type InterlockTerms struct {
 	Recipe string    // judged by this recipe alone
 	Since  time.Time // in a run that began after it
 }
 
-// MayPass decides whether a part may move on from a station. latest is its last run there, nil where there is none. Yes
+// MayPass decides whether a part may move on from a station. latest is its last run there, nil if there is none. Yes
 // needs a run that is complete, was replaced by no other, and has the verdict PASS.
-func MayPass(latest *Part, terms PassageTerms) Passage {
+func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
 	switch {
 	case latest == nil:
 		return refuse(RefusalNotInspected, "the part was not inspected at this station")
@@ -60,19 +60,19 @@ func MayPass(latest *Part, terms PassageTerms) Passage {
 	case terms.Recipe != "" && latest.OtherRecipe != "":
 		return refuse(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q", latest.OtherRecipe, terms.Recipe)
 	}
-	return passageByVerdict(latest)
+	return resultByVerdict(latest)
 }
 
-func refuse(r Refusal, format string, args ...any) Passage {
-	return Passage{Refusal: r, Why: fmt.Sprintf(format, args...)}
+func refuse(r Refusal, format string, args ...any) InterlockResult {
+	return InterlockResult{Refusal: r, Why: fmt.Sprintf(format, args...)}
 }
 
-// passageByVerdict answers for a run that counts.
-func passageByVerdict(latest *Part) Passage {
+// resultByVerdict answers for a run that counts.
+func resultByVerdict(latest *Part) InterlockResult {
 	var bad []string
 	for _, v := range latest.Views {
 		if verdict := v.Verdict(); verdict != Pass {
-			name := "the picture"
+			name := "the image"
 			if v.View != "" {
 				name = "view " + v.View
 			}
@@ -91,5 +91,5 @@ func passageByVerdict(latest *Part) Passage {
 	case latest.InDoubt != "":
 		return refuse(RefusalInDoubt, "%s", latest.InDoubt)
 	}
-	return Passage{Yes: true, Why: "the part is PASS"}
+	return InterlockResult{Yes: true, Why: "the part is PASS"}
 }

@@ -12,15 +12,15 @@ type JobOrder struct {
 	Line, Station           string
 	Lot, WorkOrder, Product string
 	Recipe                  string // of frames whose camera names none
-	Expected                int    // parts that the lot will have; 0: not said
+	Expected                int    // planned number of parts in the lot; 0: not stated
 
 	Count    int // changes of the station's job order, this one included; 0: there never was one
 	At       time.Time
-	Since    Instant // from when it is in force
+	Since    Instant // when it takes effect
 	By, Peer string  // who asked for it, and from which address
 }
 
-// OrderAt returns the job order that was in force when an image was taken. orders are a station's, the latest first.
+// OrderAt returns the job order that was in effect when an image was taken. orders are a station's, the latest first.
 // doubt is not empty where the image may have been taken under another recipe, and says so for a person.
 func OrderAt(orders []JobOrder, at CaptureTime) (order JobOrder, doubt string) {
 	if len(orders) == 0 {
@@ -51,7 +51,7 @@ func OrderAt(orders []JobOrder, at CaptureTime) (order JobOrder, doubt string) {
 	return order, doubt
 }
 
-// Fill writes what the order knows and the frame does not.
+// Fill sets the frame's empty fields from the order.
 func (o JobOrder) Fill(f *Frame) {
 	for _, s := range [...]struct {
 		of    *string

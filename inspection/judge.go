@@ -9,107 +9,106 @@ import (
 	"strings"
 )
 
-// Judge rules on what an engine observed. The verdict is the most careful of everything that speaks, so that a further
-// candidate, or a higher score within [0, 1], can only harden it:
+// Judge applies the recipe to an engine's observation. The verdict is the strictest of all rows that apply, so another
+// candidate, or a higher score within [0, 1], can only make it stricter:
 //
-//	no recipe, or the model did not run to its end      UNDETERMINED  UNKNOWN_RECIPE, MODEL_OUTPUT; candidates are not looked at
+//	no recipe, or the model did not finish              UNDETERMINED  UNKNOWN_RECIPE, MODEL_OUTPUT; candidates ignored
 //	facts missing or not finite                         UNDETERMINED  MODEL_OUTPUT
-//	a candidate that is no number, inverted, out of 0..1 UNDETERMINED MODEL_OUTPUT; it is not kept
+//	a candidate that is NaN, inverted or outside 0..1   UNDETERMINED  MODEL_OUTPUT; it is not kept
 //	shift unknown or beyond the limit                   UNDETERMINED  ALIGNMENT
-//	picture repeated, or out of the recipe's limits     UNDETERMINED  REPEATED_IMAGE, IMAGE_LIMITS
-//	picture of another size than the recipe is for      UNDETERMINED  IMAGE_LIMITS; nothing is called, see below
-//	pixels in the recipe, of pictures of unknown size   UNDETERMINED  IMAGE_LIMITS
-//	picture unlike what the model was made for          UNDETERMINED  REFERENCE; nothing is called, see below
+//	image repeated, or out of the recipe's limits       UNDETERMINED  REPEATED_IMAGE, IMAGE_LIMITS
+//	image of another size than the recipe is for        UNDETERMINED  IMAGE_LIMITS; nothing is called, see below
+//	pixel settings without a stated image size          UNDETERMINED  IMAGE_LIMITS
+//	image unlike what the model was made for            UNDETERMINED  REFERENCE; nothing is called, see below
 //	a class without a rule at or above report_at        UNDETERMINED  UNKNOWN_CLASS
 //	a full list that may lack what would be called      UNDETERMINED  MODEL_OUTPUT; not where a defect fails the frame
 //	a called defect                                     FAIL, REVIEW  DEFECT
 //	more called defects than allowed                    FAIL          COUNT, also where one of them fails by itself
 //	none of these                                       PASS
 //
-// A defect that reaches reject_at therefore fails a frame whose picture or output was refused as well. Source tells
-// such a frame apart: it is SourceModel only where the model's word stands alone, and SourceRule as soon as anything
-// was refused, so that false calls alone never turn it into a PASS (see Effective).
+// A defect that reaches reject_at therefore also fails a frame whose image or output was refused. Source is SourceRule
+// if anything was refused and SourceModel otherwise, so false calls alone never turn a refused frame into PASS (see
+// Effective).
 //
-// In a picture of another size than the recipe is for, regions and sizes in pixels mean nothing. So its candidates are
-// kept as evidence, and none is called. The same holds for a picture that is unlike its template: a difference from the
-// wrong template is no defect.
+// If the image size differs from the recipe's, regions and pixel sizes are meaningless. Candidates are then kept as
+// evidence and none is called. The same holds for an image that does not match its template.
 //
-// A defect is called when its score reaches review_at or reject_at, unless its class is ignored, its longer side is
-// below the minimum size (a size in mm that cannot be told, for want of a scale for the view, counts as reached), it
-// lies wholly inside one exclude region, or the view has include regions and it touches none.
+// A defect is called when its score reaches review_at or reject_at. It is not called if its class is ignored, its
+// longer side is below the minimum size, it lies wholly inside one exclude region, or the view has include regions and
+// it touches none. A minimum size in mm counts as reached if the view has no scale.
 //
-// Where one place has one defect (Observation.OnePerPlace), it is the called one that asks for most, then the one with
-// the highest score. max_count has counted all of its class by then, max_defects counts places.
+// With cross-class suppression (Observation.OnePerPlace), the called defect with the strictest verdict survives, then
+// the one with the highest score. max_count applies before suppression, max_defects after it.
 //
-// Defects holds every called defect, first FAIL, then REVIEW, each by falling score, then the best MaxCandidates of the
-// others at or above report_at. A candidate of a class without a rule carries UNDETERMINED there. Counting and ruling
-// come before the cut.
+// Defects lists every called defect, FAIL before REVIEW, each by descending score. The best MaxCandidates other
+// candidates at or above report_at follow. A candidate of a class without a rule carries UNDETERMINED. The list is
+// truncated after the verdict is decided.
 func (r *Recipe) Judge(o Observation) Ruling {
 	switch {
 	case r == nil:
-		return Ruling{Source: SourceRule, Reason: ReasonUnknownRecipe, Detail: "there is no recipe to rule by"}
+		return Ruling{Source: SourceRule, Reason: ReasonUnknownRecipe, Detail: "there is no recipe to apply"}
 	case !o.Completed:
-		return Ruling{Source: SourceRule, Reason: ReasonModelOutput, Detail: "the model did not run to its end or an output is missing"}
+		return Ruling{Source: SourceRule, Reason: ReasonModelOutput, Detail: "the model did not finish or an output is missing"}
 	}
-	c := &court{recipe: r, view: o.View, scale: r.Scale(o.View), lighting: o.Lighting}
-	c.lookAtFacts(o.Facts)
+	c := &evaluation{recipe: r, view: o.View, scale: r.Scale(o.View), lighting: o.Lighting}
+	c.checkImageFacts(o.Facts)
 	if o.Unlike != "" {
 		c.refuse(ReasonReference, "%s", o.Unlike)
 	}
-	if c.fits = c.lookAtSize(o) && o.Unlike == ""; !c.fits {
+	if c.geometryValid = c.checkSize(o) && o.Unlike == ""; !c.geometryValid {
 		c.scale = 0
 	}
 	for i := range o.Candidates {
-		c.hear(i, o.Candidates[i])
+		c.evaluateCandidate(i, o.Candidates[i])
 	}
-	c.lookAtList(o.Unlisted)
-	c.countClasses()
-	c.thin(o.OnePerPlace)
-	c.countAll()
-	ruling := c.rule()
+	c.checkTruncation(o.Unlisted)
+	c.checkMaxCounts()
+	c.suppressOverlaps(o.OnePerPlace)
+	c.checkMaxDefects()
+	ruling := c.ruling()
 	ruling.Heatmap = o.Heatmap
 	return ruling
 }
 
-// court is one sitting of Judge.
-type court struct {
-	recipe   *Recipe
-	view     string
-	lighting string
-	scale    float64
-	fits     bool // what the recipe says in pixels holds for the picture
-	refusals []refusal
-	called   []Defect
-	kept     []Defect
-	counts   []string // what was exceeded
+// evaluation is the state of one call of Judge.
+type evaluation struct {
+	recipe        *Recipe
+	view          string
+	lighting      string
+	scale         float64
+	geometryValid bool // the recipe's pixel settings apply to the image
+	refusals      []refusal
+	called        []Defect
+	kept          []Defect
+	exceeded      []string // one message per exceeded count limit
 }
 
-// refusal is a ground on which no PASS can stand.
+// refusal is a reason that rules out PASS.
 type refusal struct {
 	reason Reason
 	detail string
 }
 
-// refuse notes a ground, the first few in words: a broken output can hold thousands.
-func (c *court) refuse(reason Reason, format string, args ...any) {
+// refuse records a refusal. Only the first few get a message, because a broken output can cause thousands.
+func (c *evaluation) refuse(reason Reason, format string, args ...any) {
 	r := refusal{reason: reason}
-	if len(c.refusals) < refusalsInWords {
+	if len(c.refusals) < maxRefusalDetails {
 		r.detail = fmt.Sprintf(format, args...)
 	}
 	c.refusals = append(c.refusals, r)
 }
 
-const refusalsInWords = 5
+const maxRefusalDetails = 5
 
-// lookAtFacts holds the picture against the recipe's image limits. Comparisons are written so that a limit that is no
-// number refuses.
-func (c *court) lookAtFacts(f *ImageFacts) {
+// checkImageFacts checks the image against the recipe's limits. The comparisons are written so that a NaN limit
+// refuses.
+func (c *evaluation) checkImageFacts(f *ImageFacts) {
 	if f == nil {
-		c.refuse(ReasonModelOutput, "the picture was not measured")
+		c.refuse(ReasonModelOutput, "the image was not measured")
 		return
 	}
 	if !finite(f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY) {
-		c.refuse(ReasonModelOutput, "a measure of the picture is not finite: mean %v, contrast %v, sharpness %v, shift %v %v", f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY)
+		c.refuse(ReasonModelOutput, "a measurement of the image is not finite: mean %v, contrast %v, sharpness %v, shift %v %v", f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY)
 		return
 	}
 	if c.recipe.Reference.Align == AlignTranslation {
@@ -118,12 +117,12 @@ func (c *court) lookAtFacts(f *ImageFacts) {
 		case !f.Aligned:
 			c.refuse(ReasonAlignment, "the shift against the reference could not be measured")
 		case !(shift <= limit):
-			c.refuse(ReasonAlignment, "the picture is shifted by %.2f px against the reference, max_shift_px is %g", shift, limit)
+			c.refuse(ReasonAlignment, "the image is shifted by %.2f px against the reference, max_shift_px is %g", shift, limit)
 		}
 	}
 	l := c.recipe.Image
 	if l.RefuseRepeated && f.Repeated {
-		c.refuse(ReasonRepeatedImage, "the picture equals the camera's frame before")
+		c.refuse(ReasonRepeatedImage, "the image equals the camera's previous frame")
 	}
 	c.atLeast("mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {
@@ -133,14 +132,14 @@ func (c *court) lookAtFacts(f *ImageFacts) {
 	c.atLeast("sharpness", f.Sharpness, l.MinSharpness)
 }
 
-func (c *court) atLeast(name string, value float64, limit *float64) {
+func (c *evaluation) atLeast(name string, value float64, limit *float64) {
 	if limit != nil && !(value >= *limit) {
 		c.refuse(ReasonImageLimits, "%s %.2f is below min_%s %g", name, value, name, *limit)
 	}
 }
 
-// hear rules on one candidate.
-func (c *court) hear(i int, k Candidate) {
+// evaluateCandidate validates one candidate and applies its class rule.
+func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	switch {
 	case !finite(k.Score, k.Box.X1, k.Box.Y1, k.Box.X2, k.Box.Y2):
 		c.refuse(ReasonModelOutput, "candidate %d (%s): score %v or box %v is not finite", i, k.Class, k.Score, k.Box)
@@ -157,12 +156,12 @@ func (c *court) hear(i int, k Candidate) {
 		s := c.scale
 		d.BoxMM = &Box{X1: k.Box.X1 / s, Y1: k.Box.Y1 / s, X2: k.Box.X2 / s, Y2: k.Box.Y2 / s}
 	}
-	inPlace := c.fits && c.place(&d)
+	inPlace := c.geometryValid && c.assignRegion(&d)
 	report := reaches(k.Score, c.recipe.ReportAt)
 	rule, known := c.recipe.Rule(k.Class)
 	if known {
 		d.Code, d.Severity = rule.Code, rule.Severity
-		d.Verdict = c.asks(rule, d, inPlace)
+		d.Verdict = c.classVerdict(rule, d, inPlace)
 		d.Called = d.Verdict != Pass
 	} else if report {
 		d.Verdict = Undetermined
@@ -176,13 +175,13 @@ func (c *court) hear(i int, k Candidate) {
 	}
 }
 
-// asks returns what a class rule alone asks for on a defect: FAIL, REVIEW, or PASS when it is not called.
-func (c *court) asks(rule ClassRule, d Defect, inPlace bool) Verdict {
-	size := max(d.Box.W(), d.Box.H()) + hair
+// classVerdict returns a class rule's verdict on a defect: FAIL, REVIEW, or PASS if it is not called.
+func (c *evaluation) classVerdict(rule ClassRule, d Defect, inPlace bool) Verdict {
+	size := max(d.Box.W(), d.Box.H()) + sizeEpsilon
 	switch {
 	case rule.Ignore, !inPlace, size < rule.MinSizePx:
 		return Pass
-	case d.BoxMM != nil && size/c.scale < rule.MinSizeMM: // not by BoxMM, whose sides are rounded each by itself
+	case d.BoxMM != nil && size/c.scale < rule.MinSizeMM: // not BoxMM, whose edges are rounded separately
 		return Pass
 	case reaches(d.Score, rule.RejectAt):
 		return Fail
@@ -192,17 +191,17 @@ func (c *court) asks(rule ClassRule, d Defect, inPlace bool) Verdict {
 	return Pass
 }
 
-// hair is a length in px that rounding may take from a box: a defect that is as long as a limit is called wherever it
-// lies.
-const hair = 1e-3
+// sizeEpsilon absorbs rounding errors in box sizes, in px, so that a defect exactly at a size limit is always called.
+const sizeEpsilon = 1e-3
 
-// reaches reports whether a score is a threshold or more. Models say float32, in which 0.9 is less than 0.9.
+// reaches reports whether score >= threshold. It compares in float32, as models compute: float32(0.9) is below 0.9.
 func reaches(score, threshold float64) bool { return !(float32(score) < float32(threshold)) }
 
-// place writes the region and unit in which a defect lies and reports whether it may be called there. An exclude region
-// that covers it comes first; of several include regions that it touches, the one with its centre, else the first.
-func (c *court) place(d *Defect) bool {
-	var home *Region
+// assignRegion writes the region and unit in which a defect lies and reports whether it may be called there. An exclude
+// region that covers it comes first; of several include regions that it touches, the one with its centre, else the
+// first.
+func (c *evaluation) assignRegion(d *Defect) bool {
+	var region *Region
 	centred, includes := false, false
 	centre := Box{X1: (d.Box.X1 + d.Box.X2) / 2, Y1: (d.Box.Y1 + d.Box.Y2) / 2}
 	centre.X2, centre.Y2 = centre.X1, centre.Y1
@@ -221,20 +220,19 @@ func (c *court) place(d *Defect) bool {
 		includes = true
 		if !centred && g.touches(d.Box) {
 			at := g.touches(centre)
-			if home == nil || at {
-				home, centred = g, at
+			if region == nil || at {
+				region, centred = g, at
 			}
 		}
 	}
-	if home != nil {
-		d.Region, d.Unit = home.Name, home.Unit
+	if region != nil {
+		d.Region, d.Unit = region.Name, region.Unit
 	}
-	return !includes || home != nil
+	return !includes || region != nil
 }
 
-// lookAtList refuses a list that is full where the recipe would call what it may lack, and nothing in it fails the
-// frame.
-func (c *court) lookAtList(unlisted float64) {
+// checkTruncation refuses a full detection list that may have omitted a callable defect, unless the frame fails anyway.
+func (c *evaluation) checkTruncation(unlisted float64) {
 	if unlisted <= 0 || slices.ContainsFunc(c.called, func(d Defect) bool { return d.Verdict == Fail }) {
 		return
 	}
@@ -246,8 +244,8 @@ func (c *court) lookAtList(unlisted float64) {
 	}
 }
 
-// thin leaves one defect in a place.
-func (c *court) thin(limit float64) {
+// suppressOverlaps sorts the defects and applies cross-class non-maximum suppression.
+func (c *evaluation) suppressOverlaps(limit float64) {
 	slices.SortFunc(c.called, compareDefects)
 	slices.SortFunc(c.kept, compareDefects)
 	if limit <= 0 {
@@ -261,29 +259,29 @@ func (c *court) thin(limit float64) {
 	c.called, c.kept = all[:n:n], all[n:]
 }
 
-// countAll holds the number of called defects against max_defects.
-func (c *court) countAll() {
+// checkMaxDefects checks the number of called defects against max_defects.
+func (c *evaluation) checkMaxDefects() {
 	if limit := c.recipe.MaxDefects; limit > 0 && len(c.called) > limit {
-		c.counts = append(c.counts, fmt.Sprintf("%d defects were called, max_defects is %d", len(c.called), limit))
+		c.exceeded = append(c.exceeded, fmt.Sprintf("%d defects were called, max_defects is %d", len(c.called), limit))
 	}
-	slices.Sort(c.counts)
+	slices.Sort(c.exceeded)
 }
 
-// countClasses holds the called defects of each class against its max_count.
-func (c *court) countClasses() {
+// checkMaxCounts checks the called defects of each class against its max_count.
+func (c *evaluation) checkMaxCounts() {
 	byClass := map[string]int{}
 	for _, d := range c.called {
 		byClass[d.Class]++
 	}
 	for class, n := range byClass {
 		if rule, _ := c.recipe.Rule(class); rule.MaxCount > 0 && n > rule.MaxCount {
-			c.counts = append(c.counts, fmt.Sprintf("%d of class %s were called, its max_count is %d", n, class, rule.MaxCount))
+			c.exceeded = append(c.exceeded, fmt.Sprintf("%d of class %s were called, its max_count is %d", n, class, rule.MaxCount))
 		}
 	}
 }
 
-// rule sums up.
-func (c *court) rule() Ruling {
+// ruling combines the findings into the verdict.
+func (c *evaluation) ruling() Ruling {
 	verdicts := []Verdict{Pass}
 	out := Ruling{Source: SourceModel}
 	var details []string
@@ -292,9 +290,9 @@ func (c *court) rule() Ruling {
 		verdicts = append(verdicts, worst.Verdict)
 		details = append(details, fmt.Sprintf("%d called, first %s at score %.3f asks for %s", len(c.called), worst.Class, worst.Score, worst.Verdict))
 	}
-	if len(c.counts) > 0 {
+	if len(c.exceeded) > 0 {
 		verdicts = append(verdicts, Fail)
-		details = append(details, c.counts...)
+		details = append(details, c.exceeded...)
 	}
 	if len(c.refusals) > 0 {
 		verdicts = append(verdicts, Undetermined)
@@ -304,7 +302,7 @@ func (c *court) rule() Ruling {
 	if c.lighting != "" {
 		details = append(details, lightingPrefix+c.lighting)
 	}
-	out.Verdict = MostCareful(verdicts...)
+	out.Verdict = Strictest(verdicts...)
 	out.Reason = c.reason(out.Verdict)
 	out.Detail = strings.Join(details, "; ")
 	out.Defects = append(c.called, c.kept[:min(len(c.kept), max(c.recipe.MaxCandidates, 0))]...)
@@ -314,15 +312,15 @@ func (c *court) rule() Ruling {
 	return out
 }
 
-// reason names the ground on which the verdict stands.
-func (c *court) reason(v Verdict) Reason {
+// reason returns the reason code for verdict v.
+func (c *evaluation) reason(v Verdict) Reason {
 	switch v {
 	case Pass:
 		return ReasonNone
 	case Undetermined:
 		return firstRefusal(c.refusals).reason
 	case Fail:
-		if len(c.counts) > 0 { // which stands though a person should clear the worst defect
+		if len(c.exceeded) > 0 { // this still applies if an operator clears the worst defect
 			return ReasonCount
 		}
 	case Review:
@@ -330,7 +328,7 @@ func (c *court) reason(v Verdict) Reason {
 	return ReasonDefect
 }
 
-// refusalOrder says which of several refusals names the reason: what broke comes before what was measured.
+// refusalOrder ranks refusals for the reason code: malfunctions come before measurements.
 var refusalOrder = []Reason{ReasonModelOutput, ReasonRepeatedImage, ReasonImageLimits, ReasonAlignment, ReasonReference, ReasonUnknownClass}
 
 func firstRefusal(rs []refusal) refusal {
@@ -341,17 +339,17 @@ func firstRefusal(rs []refusal) refusal {
 
 func refusalDetails(rs []refusal) []string {
 	var out []string
-	for _, r := range rs[:min(len(rs), refusalsInWords)] {
+	for _, r := range rs[:min(len(rs), maxRefusalDetails)] {
 		out = append(out, r.detail)
 	}
-	if more := len(rs) - refusalsInWords; more > 0 {
+	if more := len(rs) - maxRefusalDetails; more > 0 {
 		out = append(out, fmt.Sprintf("and %d more refusals", more))
 	}
 	return out
 }
 
-// compareDefects orders called defects before others, by what they ask for, then by falling score; the rest only makes
-// the order the same on every node.
+// compareDefects puts called defects first, by verdict, then by descending score. The other keys only make the order
+// deterministic.
 func compareDefects(a, b Defect) int {
 	return cmp.Or(
 		cmp.Compare(b.calledRank(), a.calledRank()),

@@ -2,7 +2,7 @@ package inspection
 
 import "testing"
 
-// A defect that is just as long as the recipe's limit, or just as sure, is called wherever in the picture it lies.
+// A defect that is just as long as the recipe's limit, or just as sure, is called wherever in the image it lies.
 func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 	for _, c := range []struct {
 		scale, mm float64
@@ -17,7 +17,7 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 			if got := r.Judge(seen(k)); got.Verdict != Fail {
 				missed++
 			}
-			// As it comes back from a network that saw the picture at 0.64 of its size, in float32.
+			// As it comes back from a network that saw the image at 0.64 of its size, in float32.
 			k.Box.X1, k.Box.X2 = float64(float32(0.64*float64(x)))/0.64, float64(float32(0.64*float64(x+c.px)))/0.64
 			if got := r.Judge(seen(k)); got.Verdict != Fail {
 				missed++

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func milder(a, b Verdict) bool { return b.MoreCareful(a) }
+func milder(a, b Verdict) bool { return b.StricterThan(a) }
 
 func TestJudgeNeverPassesWhatIsBroken(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

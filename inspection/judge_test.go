@@ -59,8 +59,8 @@ func TestJudgeVerdict(t *testing.T) {
 		detail  string // part of it
 	}{
 		{"nothing seen", nil, Observation{Completed: true}, Undetermined, SourceRule, ReasonUnknownRecipe, "no recipe"},
-		{"the zero observation", boardRecipe(), Observation{}, Undetermined, SourceRule, ReasonModelOutput, "run to its end"},
-		{"not completed, whatever was seen", boardRecipe(), Observation{Facts: seen().Facts, Candidates: []Candidate{at("short", 0.9)}}, Undetermined, SourceRule, ReasonModelOutput, "run to its end"},
+		{"the zero observation", boardRecipe(), Observation{}, Undetermined, SourceRule, ReasonModelOutput, "did not finish"},
+		{"not completed, whatever was seen", boardRecipe(), Observation{Facts: seen().Facts, Candidates: []Candidate{at("short", 0.9)}}, Undetermined, SourceRule, ReasonModelOutput, "did not finish"},
 		{"no facts", boardRecipe(), Observation{Completed: true}, Undetermined, SourceRule, ReasonModelOutput, "not measured"},
 		{"mean is NaN", boardRecipe(), facts(func(f *ImageFacts) { f.Mean = nan }), Undetermined, SourceRule, ReasonModelOutput, "not finite"},
 		{"sharpness is infinite", boardRecipe(), facts(func(f *ImageFacts) { f.Sharpness = inf }), Undetermined, SourceRule, ReasonModelOutput, "not finite"},
@@ -90,7 +90,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{"flat", limits(ImageLimits{MinContrast: ptr(51)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "min_contrast 51"},
 		{"blurred", limits(ImageLimits{MinSharpness: ptr(301)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "min_sharpness 301"},
 		{"limit is NaN", limits(ImageLimits{MinSharpness: ptr(nan)}), seen(), Undetermined, SourceRule, ReasonImageLimits, "sharpness"},
-		{"repeated, refused", limits(ImageLimits{RefuseRepeated: true}), facts(func(f *ImageFacts) { f.Repeated = true }), Undetermined, SourceRule, ReasonRepeatedImage, "frame before"},
+		{"repeated, refused", limits(ImageLimits{RefuseRepeated: true}), facts(func(f *ImageFacts) { f.Repeated = true }), Undetermined, SourceRule, ReasonRepeatedImage, "previous frame"},
 		{"repeated, allowed", boardRecipe(), facts(func(f *ImageFacts) { f.Repeated = true }), Pass, SourceModel, ReasonNone, ""},
 		{"too dark with a rejectable defect", limits(ImageLimits{MinMean: ptr(130)}), seen(at("short", 0.9)), Fail, SourceRule, ReasonDefect, "min_mean 130"},
 		{"too dark with a defect to review", limits(ImageLimits{MinMean: ptr(130)}), seen(at("short", 0.4)), Undetermined, SourceRule, ReasonImageLimits, "min_mean 130"},

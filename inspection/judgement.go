@@ -7,9 +7,9 @@ type Role uint8
 
 // The roles. A shadow judgement never touches the effective verdict; every other one does.
 const (
-	RolePrimary   Role = iota // the answer that the desk waited for
-	RoleLate                  // arrived after the desk had to answer
-	RoleShadow                // from a model that is only watched
+	RolePrimary   Role = iota // the judgement that the reply waited for
+	RoleLate                  // arrived after the reply deadline
+	RoleShadow                // from a model under evaluation
 	RoleDuplicate             // a second node's judgement of the same frame, or a conflicting delivery
 	RoleRejudge               // made again later, from the kept image
 )
@@ -40,7 +40,7 @@ type Source uint8
 // The sources.
 const (
 	SourceFallback Source = iota // the node could not judge in time, or at all
-	SourceModel                  // a model ran to its end and the recipe ruled on what it saw
+	SourceModel                  // the recipe was applied to a model's complete output
 	SourceRule                   // a rule decided without the model (image limits, poison, conflict)
 	SourceCamera                 // the camera's own fallback
 	SourceOperator               // a person
@@ -66,7 +66,7 @@ func (s *Source) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// Reason says in one word why a verdict is not a plain PASS. It is part of the wire and of the store: never rename one.
+// Reason is the code for why a verdict is not PASS. The values are part of the API and the database: never rename one.
 type Reason string
 
 // The reasons.
@@ -75,11 +75,11 @@ const (
 	ReasonDefect        Reason = "DEFECT"         // at least one defect was called
 	ReasonCount         Reason = "COUNT"          // more called defects than the recipe allows
 	ReasonImageLimits   Reason = "IMAGE_LIMITS"   // mean, contrast or sharpness out of the recipe's limits
-	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // pixel for pixel the frame before: a frozen camera
+	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // pixel for pixel the previous frame: a frozen camera
 	ReasonAlignment     Reason = "ALIGNMENT"      // shifted against the reference beyond the recipe's limit
-	// no template under the frame's reference key, or a picture that is nothing like it
+	// no template under the frame's reference key, or an image that is nothing like it
 	ReasonReference     Reason = "REFERENCE"
-	ReasonImage         Reason = "IMAGE"           // the image could not be decoded without doubt
+	ReasonImage         Reason = "IMAGE"           // the image is invalid or damaged
 	ReasonImageTooLarge Reason = "IMAGE_TOO_LARGE" // the header declares more than the limits allow
 	ReasonModelOutput   Reason = "MODEL_OUTPUT"    // missing, misshapen or non-finite output
 	ReasonUnknownClass  Reason = "UNKNOWN_CLASS"   // the model named a class for which the recipe has no rule
@@ -100,7 +100,7 @@ const (
 	ReasonInternal Reason = "INTERNAL" // a fault inside the node
 )
 
-// Point is a place in the picture in pixels of the frame as it came, origin top left.
+// Point is a position in pixels of the original frame, origin top left.
 type Point struct {
 	X float64 `json:"x"`
 	Y float64 `json:"y"`
@@ -120,7 +120,7 @@ func (b Box) W() float64 { return b.X2 - b.X1 }
 // H returns the height in pixels.
 func (b Box) H() float64 { return b.Y2 - b.Y1 }
 
-// Candidate is one thing that a model saw, before any rule: Class is the model's label, Score its raw score in [0, 1].
+// Candidate is one raw detection. Class is the model's label, Score its raw score in [0, 1].
 type Candidate struct {
 	Class string  `json:"class"`
 	Score float64 `json:"score"`
@@ -128,8 +128,8 @@ type Candidate struct {
 	Mask  *Mask   `json:"mask,omitempty"` // which of the box's pixels belong to it, if the model says
 }
 
-// Defect is a candidate on which the recipe has ruled. Candidates down to report_at that were not called are kept
-// beside the called ones as evidence, with Called false.
+// Defect is a candidate after the recipe was applied. Uncalled candidates at or above report_at are kept as evidence,
+// with Called false.
 type Defect struct {
 	ID       int     `json:"id"` // 1.. within its judgement, by falling score, the called ones first
 	Class    string  `json:"class"`
@@ -141,14 +141,14 @@ type Defect struct {
 	Region   string  `json:"region,omitempty"` // the recipe region it lies in
 	Unit     string  `json:"unit,omitempty"`   // the unit of a multi-unit part that the region belongs to
 	Called   bool    `json:"called"`
-	Verdict  Verdict `json:"verdict"`        // what it alone asks for: FAIL, REVIEW, or PASS where it was not called
+	Verdict  Verdict `json:"verdict"`        // of this defect alone: FAIL, REVIEW, or PASS if not called
 	Mask     *Mask   `json:"mask,omitempty"` // which of the box's pixels belong to it, if the model says
 }
 
-// ImageFacts are what was measured on the decoded picture. Width, Height in pixels; Mean and Contrast (standard
-// deviation) of the grey picture in 0..255; Sharpness is the variance of its Laplacian; ShiftX, ShiftY in pixels
+// ImageFacts are what was measured on the decoded image. Width, Height in pixels; Mean and Contrast (standard
+// deviation) of the grey image in 0..255; Sharpness is the variance of its Laplacian; ShiftX, ShiftY in pixels
 // against the reference, when Aligned says that they were measured. Repeated: its pixels equal those of the same
-// camera's frame before.
+// camera's previous frame.
 type ImageFacts struct {
 	Width     int     `json:"width"`
 	Height    int     `json:"height"`
@@ -161,28 +161,29 @@ type ImageFacts struct {
 	Repeated  bool    `json:"repeated,omitempty"`
 }
 
-// Observation is what an engine has to say of one frame: the material for Recipe.Judge. The zero value says that
-// nothing was seen and is judged UNDETERMINED.
+// Observation is an engine's output for one frame, and the input of Recipe.Judge. The zero value is judged
+// UNDETERMINED.
 type Observation struct {
-	Completed  bool        // the model ran to its end and every output was there and was decoded
-	View       string      // the frame's view, for px_per_mm and regions
-	Facts      *ImageFacts // nil: never measured, which no image limit can pass
-	Compared   bool        // the frame was laid over its template, and so has that one's size
-	Unlike     string      // why the picture is not one that the model was made for; empty: it is
-	Lighting   string      // how the lighting differs from the training images; noted in Detail, never ruled on
+	Completed bool        // inference finished and all outputs were decoded
+	View      string      // the frame's view, for px_per_mm and regions
+	Facts     *ImageFacts // nil: never measured, which no image limit can pass
+	Compared  bool        // the frame was compared with its template, so their sizes match
+	Unlike    string      // why the image does not suit the model; empty: it does
+	// how the lighting differs from the training images; noted in Detail, no effect on the verdict
+	Lighting   string
 	Candidates []Candidate // everything at or above the decoder's floor, which is never above the recipe's report_at
-	// OnePerPlace: candidates whose boxes overlap by more than this are one thing, whatever their classes, and one of
-	// them stays, chosen after the rules have heard them all. 0: each stands for itself.
+	// OnePerPlace is the IoU threshold of cross-class non-maximum suppression, which runs after the class rules. 0: no
+	// suppression.
 	OnePerPlace float64
-	// Unlisted is the score up to which the model may have seen more than it had room to list; 0: it listed all.
+	// Unlisted is the score up to which a full output list may have omitted detections; 0: the list is complete.
 	Unlisted float64
-	Heatmap  *Heatmap // where the model saw an anomaly, if it says; kept as evidence, never ruled on
+	Heatmap  *Heatmap // where the model saw an anomaly, if it says; kept as evidence, no effect on the verdict
 }
 
-// Ruling is what Recipe.Judge says of an observation.
+// Ruling is the result of Recipe.Judge.
 type Ruling struct {
 	Verdict Verdict
-	Source  Source // SourceModel, or SourceRule when the picture itself was refused
+	Source  Source // SourceModel, or SourceRule when the image itself was refused
 	Reason  Reason
 	Detail  string // one sentence for a person, empty for PASS but for a LightingNote
 	// called ones first, then the kept candidates, at most the recipe's max_candidates beyond the called ones
@@ -190,10 +191,10 @@ type Ruling struct {
 	Heatmap *Heatmap // as it was observed
 }
 
-// Timings are where the time of a frame went, each a duration on the judging node's monotonic clock. Zero means that
-// the step did not happen.
+// Timings are the durations of a frame's processing steps, on the judging node's monotonic clock. Zero means that the
+// step did not happen.
 type Timings struct {
-	Receive       time.Duration `json:"receive_ns,omitempty"`        // last byte received until the desk took it
+	Receive       time.Duration `json:"receive_ns,omitempty"`        // from the last byte until processing began
 	Queue         time.Duration `json:"queue_ns,omitempty"`          // waiting for a worker
 	Decode        time.Duration `json:"decode_ns,omitempty"`         // image bytes to pixels
 	ComputeInput  time.Duration `json:"compute_input_ns,omitempty"`  // pixels to tensor
@@ -210,14 +211,14 @@ type ModelRef struct {
 	Digest  string `json:"digest"` // SHA-256 over the version's files, hexadecimal
 }
 
-// RecipeRef names the recipe revision that ruled.
+// RecipeRef identifies the recipe revision that was applied.
 type RecipeRef struct {
 	Name     string `json:"name"`
 	Revision int    `json:"revision"`
-	Digest   string `json:"digest"` // SHA-256 over YAML and template pictures, hexadecimal
+	Digest   string `json:"digest"` // SHA-256 over YAML and template images, hexadecimal
 }
 
-// Judgement is what one inspector said of a frame. It is appended, never changed.
+// Judgement is one inspector's verdict on a frame, with its evidence. It is appended, never changed.
 type Judgement struct {
 	Role    Role        `json:"role"`
 	Verdict Verdict     `json:"verdict"`
@@ -231,7 +232,7 @@ type Judgement struct {
 	Recipe  RecipeRef   `json:"recipe"`
 	Node    string      `json:"node"`
 	Timings Timings     `json:"timings"`
-	At      time.Time   `json:"at"` // wall clock, a label
+	At      time.Time   `json:"at"` // wall clock; for display only
 }
 
 // Called returns the defects that the recipe called.

@@ -93,7 +93,7 @@ func TestErrorJudgement(t *testing.T) {
 
 func TestRuleReasonsAreUndetermined(t *testing.T) {
 	for _, reason := range []Reason{ReasonPoison, ReasonSourceGap, ReasonReference, ReasonAlignment, ReasonImageLimits, ReasonRepeatedImage, ReasonUnknownClass} {
-		if !reason.Rules() {
+		if !reason.DecidedByRule() {
 			t.Errorf("%s: got a fallback's reason, want a rule's", reason)
 		}
 		r := boardRecipe()

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// FrameKey names one frame for ever. Session is a ULID that the camera client makes at each start, so that Seq may
-// begin at one again; the same key always means the same picture.
+// FrameKey names one frame forever. Session is a ULID that the camera client makes at each start, so that Seq may
+// begin at one again; the same key always means the same image.
 type FrameKey struct {
 	Line    string `json:"line"`
 	Station string `json:"station"`
@@ -32,8 +32,7 @@ func (k FrameKey) CameraName() CameraName { return CameraName{k.Line, k.Station,
 type ResultID string
 
 // ID derives the result id: the first 8 bytes of SHA-256 over the key's other length-prefixed fields, then Seq, in
-// hexadecimal. The ids of a session stand in the order of its frames, so that a store enters frames that are recorded
-// together side by side.
+// hexadecimal. The ids of a session sort by Seq, which keeps index inserts local.
 func (k FrameKey) ID() ResultID {
 	h := sha256.New()
 	var n [8]byte

@@ -2,38 +2,36 @@ package inspection
 
 import "fmt"
 
-// Mask says which pixels of the frame belong to a candidate: run lengths as pycocotools reads and writes them (COCO's
-// compressed RLE: columns from left to right, each from top to bottom, beginning with what does not belong). It is
-// read-only.
+// Mask is a candidate's segmentation mask in COCO's compressed RLE, as pycocotools uses it: column-major, starting with
+// a run of background. It is read-only.
 type Mask struct {
 	Width  int    `json:"width"` // of the frame, px
 	Height int    `json:"height"`
 	Counts string `json:"counts"`
 }
 
-// maxMaskPixels bounds the frame that a mask is decoded for, and with it what a few hostile bytes can ask for. It is
-// twice the pixels of the largest frame that a node takes by default.
+// maxMaskPixels bounds the memory that decoding a hostile mask can allocate. It is twice the default limit on frame
+// pixels.
 const maxMaskPixels = 1 << 28
 
-// EncodeMask makes the mask of a frame of width x height pixels out of a window of it: bits holds the window's w*h
-// pixels row by row, true where they belong, and its corner lies at x, y. What of the window lies outside the frame is
-// left out. The work grows with the window, not with the frame. bits must have w*h values, and the frame a pixel or
-// more.
+// EncodeMask encodes the mask of a width x height frame from a window at x, y. bits holds the window's w*h pixels in
+// row-major order, true for foreground. The window is clipped to the frame, which must not be empty. The cost is
+// proportional to the window.
 func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
-	var e runs
+	var e rleEncoder
 	left, right, top, bottom := max(x, 0), min(x+w, width), max(y, 0), min(y+h, height)
 	rows := max(bottom-top, 0)
-	// a block of columns, one after another: a walk down single columns of bits is slow
-	turned := make([]bool, maskBlock*rows)
+	// Transpose a block of columns at a time: reading single columns of bits is slow.
+	transposed := make([]bool, maskBlock*rows)
 	for block := left; block < right; block += maskBlock {
 		columns := min(maskBlock, right-block)
 		for row := range rows {
 			for c, bit := range bits[(top-y+row)*w+block-x:][:columns] {
-				turned[c*rows+row] = bit
+				transposed[c*rows+row] = bit
 			}
 		}
 		for c := range columns {
-			e.addColumn(turned[c*rows:(c+1)*rows], (block+c)*height+top)
+			e.addColumn(transposed[c*rows:(c+1)*rows], (block+c)*height+top)
 		}
 	}
 	return &Mask{Width: width, Height: height, Counts: e.counts(width * height)}
@@ -42,18 +40,18 @@ func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 // maskBlock is how many columns of a window are looked at together.
 const maskBlock = 64
 
-// runs collects a mask's run lengths. The zero value has none.
-type runs struct {
+// rleEncoder collects a mask's run lengths. The zero value has none.
+type rleEncoder struct {
 	text    []byte
 	n       int    // runs written
 	before  [2]int // lengths of the last run written and of the one before it
 	start   int    // where the run of ones that is not written yet begins
-	end     int    // and ends; equal to start where there is none
+	end     int    // and ends; equal to start if there is none
 	written int    // pixels that the runs written cover
 }
 
-// addColumn takes the pixels of a column, the first of them at a place of the frame that is beyond all before.
-func (e *runs) addColumn(bits []bool, at int) {
+// addColumn encodes a column whose first pixel has the column-major offset at. Offsets must increase.
+func (e *rleEncoder) addColumn(bits []bool, at int) {
 	for i := 0; i < len(bits); i++ {
 		if !bits[i] {
 			continue
@@ -66,8 +64,8 @@ func (e *runs) addColumn(bits []bool, at int) {
 	}
 }
 
-// add takes the pixels from one place to another that belong.
-func (e *runs) add(from, to int) {
+// add marks the offsets [from, to) as foreground.
+func (e *rleEncoder) add(from, to int) {
 	if from != e.end || e.start == e.end {
 		e.flush()
 		e.start = from
@@ -76,7 +74,7 @@ func (e *runs) add(from, to int) {
 }
 
 // flush writes the run of zeros before the open run of ones, and that run.
-func (e *runs) flush() {
+func (e *rleEncoder) flush() {
 	if e.start < e.end {
 		e.write(e.start - e.written)
 		e.write(e.end - e.start)
@@ -86,7 +84,7 @@ func (e *runs) flush() {
 }
 
 // counts ends the mask of size pixels and returns its text.
-func (e *runs) counts(size int) string {
+func (e *rleEncoder) counts(size int) string {
 	e.flush()
 	if size > e.written || e.n == 0 {
 		e.write(size - e.written)
@@ -97,7 +95,7 @@ func (e *runs) counts(size int) string {
 // write appends one run length. From the fourth on, COCO writes how much longer a run is than the one two before it;
 // the number goes out in groups of five bits, the low ones first, each with a bit that says whether more follow. The
 // top bit of the last group is the sign.
-func (e *runs) write(length int) {
+func (e *rleEncoder) write(length int) {
 	v := length
 	if e.n > 2 {
 		v -= e.before[1]
@@ -114,9 +112,8 @@ func (e *runs) write(length int) {
 	}
 }
 
-// Decode returns whether each pixel of the frame belongs, row by row. The error wraps ErrInvalid: Counts is no run
-// lengths, they do not cover the frame exactly, or the frame has no pixel or too many. Only then is memory taken for
-// it.
+// Decode returns the mask in row-major order, true for foreground. It validates before it allocates. The error wraps
+// ErrInvalid if Counts is malformed or does not cover the frame exactly, or if the size is out of range.
 func (m *Mask) Decode() ([]bool, error) {
 	if m.Width < 1 || m.Height < 1 || m.Height > maxMaskPixels/m.Width {
 		return nil, fmt.Errorf("%w: mask: size %dx%d: want 1 to %d pixels", ErrInvalid, m.Width, m.Height, maxMaskPixels)

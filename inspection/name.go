@@ -13,13 +13,12 @@ const MaxName = 256
 // controlPictures is where Unicode keeps a visible sign for each of the 32 ASCII control characters.
 const controlPictures = '\u2400'
 
-// CleanName returns an identifying string as it is kept, however a scanner, a PLC or a person sent it. Line ends,
-// blanks and NULs at the end are cut. Control characters inside become their visible signs: GS1 and ISO 15434 codes
-// separate their fields by them (GS is kept as ␝, RS as ␞, EOT as ␄). Frames, drops and queries all pass through it, so
-// one finds what the other recorded.
+// CleanName normalises an identifier from a scanner, a PLC or a person. It trims trailing white space and NULs. Other
+// control characters become their Unicode symbols (GS ␝, RS ␞, EOT ␄), because GS1 and ISO 15434 codes use them as
+// separators. Frames, drops and queries are all normalised, so they match.
 func CleanName(s string) string {
 	if !utf8.ValidString(s) {
-		return s // for ValidName to refuse: put right here, two names could become one
+		return s // ValidName refuses it; repairing it could merge two names
 	}
 	s = strings.TrimRightFunc(s, func(r rune) bool { return r == 0 || unicode.IsSpace(r) })
 	return strings.Map(func(r rune) rune {
@@ -50,8 +49,8 @@ func ValidName(field, s string) error {
 	return nil
 }
 
-// breaksText says whether a character would end the line or turn the text around it when the name is shown. Letters
-// that are newer than this program's Unicode tables are none of these.
+// breaksText reports whether a character would break the line or change the text direction. Characters newer than this
+// program's Unicode tables are allowed.
 func breaksText(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp) || '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
 }

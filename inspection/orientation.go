@@ -5,15 +5,14 @@ import (
 	"encoding/binary"
 )
 
-// Orientation says how a stored picture is turned to stand upright, by the numbers of EXIF's and TIFF's tag 274:
-// browsers, labelling tools and training programs follow it, so boxes are stated in the upright picture. 0 (no tag) and
-// 1 leave it as it lies.
+// Orientation is the value of EXIF/TIFF tag 274: how to rotate or flip a stored image to make it upright. Browsers,
+// labelling tools and trainers apply it, so boxes refer to the upright image. 0 (no tag) and 1 mean no change.
 type Orientation uint8
 
 // Turned reports whether the stored pixels must be moved.
 func (o Orientation) Turned() bool { return o >= 2 && o <= 8 }
 
-// Size returns the upright picture's size for the stored one's, and the other way round.
+// Size returns the upright image's size for the stored one's, and the other way round.
 func (o Orientation) Size(width, height int) (int, int) {
 	if o >= 5 && o <= 8 {
 		return height, width
@@ -21,7 +20,7 @@ func (o Orientation) Size(width, height int) (int, int) {
 	return width, height
 }
 
-// Stored returns where the pixel (x, y) of the upright picture lies in the stored one, which is width x height px.
+// Stored returns where the pixel (x, y) of the upright image lies in the stored one, which is width x height px.
 func (o Orientation) Stored(x, y, width, height int) (int, int) {
 	switch o {
 	case 2:
@@ -43,8 +42,8 @@ func (o Orientation) Stored(x, y, width, height int) (int, int) {
 	}
 }
 
-// OrientationOf reads the tag of a JPEG (its first Exif segment) or a PNG (its eXIf chunk before the pixels, as
-// browsers do). It looks at headers only. What has no tag, or a damaged one, lies as it is: 0.
+// OrientationOf reads the tag from a JPEG's first Exif segment, or from a PNG's eXIf chunk before the pixel data, as
+// browsers do. It returns 0 if the tag is missing or damaged.
 func OrientationOf(data []byte) Orientation {
 	switch {
 	case bytes.HasPrefix(data, []byte("\xff\xd8")):

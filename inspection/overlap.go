@@ -2,9 +2,8 @@ package inspection
 
 import "slices"
 
-// OnePerPlace keeps, of things of different classes that lie in one place, the first. Two lie in one place if their
-// boxes share more than limit of the area that they cover together; a limit of 0 keeps all. It works within all, whose
-// order says who comes first.
+// OnePerPlace is cross-class non-maximum suppression. It drops each item whose IoU with an earlier kept item of another
+// class exceeds limit. A limit of 0 keeps all. all must be sorted by priority, and is modified in place.
 func OnePerPlace[T any](all []T, limit float64, look func(T) (class string, box Box)) []T {
 	if limit <= 0 {
 		return all
@@ -22,7 +21,7 @@ func OnePerPlace[T any](all []T, limit float64, look func(T) (class string, box 
 	return kept
 }
 
-// Overlap is the area that two boxes share over the area that they cover together, 0 where they share none.
+// Overlap returns the intersection over union (IoU) of two boxes.
 func (b Box) Overlap(o Box) float64 {
 	w, h := min(b.X2, o.X2)-max(b.X1, o.X1), min(b.Y2, o.Y2)-max(b.Y1, o.Y1)
 	if !(w > 0 && h > 0) {

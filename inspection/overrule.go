@@ -9,7 +9,8 @@ import (
 // or part that d was made on. The error wraps ErrStale.
 //
 // A disposition that states a revision needs the current one, and may then overrule anybody: its author saw everything.
-// One that states none may harden, and may change its author's own decisions, but never softens another person's.
+// One that states none may make the verdict stricter, and may change its author's own decisions, but never softens
+// another person's.
 func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 	if d.Revision != 0 {
 		if d.Revision == revision {
@@ -23,7 +24,7 @@ func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 			ErrStale, d.Kind, d.Revision, revision, latest)
 	}
 	// Before and after are compared because a withdrawal can remove a disposition, or bring a withdrawn one back.
-	before, after := Standing(recorded), Standing(append(slices.Clip(recorded), d))
+	before, after := ActiveDispositions(recorded), ActiveDispositions(append(slices.Clip(recorded), d))
 	added := slices.DeleteFunc(slices.Clone(after), func(a Disposition) bool { return slices.Contains(before, a) })
 	for _, other := range before {
 		if other.Operator == d.Operator {

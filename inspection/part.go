@@ -8,17 +8,16 @@ import (
 // DefaultPartTimeout is how long the frames of a part are waited for where the recipe does not say.
 const DefaultPartTimeout = 30 * time.Second
 
-// maxPartViews bounds the views of a part that are told apart. Frames of further ones count together, under no view's
-// name.
+// maxPartViews bounds the distinct views of a part. Further views are counted together under the empty name.
 const maxPartViews = 256
 
 // PartSpec says what makes a part complete, and how long it may take.
 type PartSpec struct {
 	Views   []string      // the views that must be there; empty: any one frame does
-	Timeout time.Duration // from the run's first frame until no more is waited for; 0 means DefaultPartTimeout
+	Timeout time.Duration // from the run's first frame until it is closed; 0 means DefaultPartTimeout
 }
 
-// PartSpec returns what the recipe asks of a part; nothing where there is no recipe.
+// PartSpec returns the recipe's requirements for a part, or the zero value for a nil recipe.
 func (r *Recipe) PartSpec() PartSpec {
 	if r == nil {
 		return PartSpec{}
@@ -43,15 +42,15 @@ type Part struct {
 	RecipeRevision          int
 	OtherRecipe             string // a further frame was judged by this one
 
-	Verdict  Verdict // the most careful of its frames; a missing view counts as UNDETERMINED
-	Complete bool    // every view that was asked for is there
-	Closed   bool    // it is not complete, and no more is waited for
+	Verdict  Verdict // the strictest of its frames; a missing view counts as UNDETERMINED
+	Complete bool    // all required views have arrived
+	Closed   bool    // it timed out while incomplete
 	Restored bool    // the run began before a restore and was not released; set for the interlock only
 	Replaced bool    // another run decides: a later one, or a worse one that may be later
-	// why a node may know better than the shared database, with the remedy; set for the interlock only
+	// InDoubt says why the shared database may lack newer results, with the remedy. It is set for the interlock only.
 	InDoubt string
-	Asked   []string    // the views that the frames' recipes ask for
-	Views   []ViewTally // those that are there, in the order of their coming
+	Asked   []string    // the views that the frames' recipes require
+	Views   []ViewTally // the views received, in order of arrival
 
 	First, Last time.Time // when the first and the last of its frames were received
 	Until       time.Time // frames that name no run join it until then
@@ -59,12 +58,11 @@ type Part struct {
 	Order         RunOrder
 	SerialInDoubt bool // too many runs had this serial within RepeatWindow
 
-	// ClockSet is by how much the clock of Node was set since the run began, as far as somebody has looked: its times
-	// may be wrong by as much.
+	// ClockSet is the sum of the wall clock steps detected since the run began. Its times may be off by that much.
 	ClockSet time.Duration
 
 	Revision uint64 // of its last change
-	Event    uint64 // of the last change that others are told of, see Tell; 0: none yet
+	Event    uint64 // revision of its last notification, see ShouldNotify; 0: none yet
 }
 
 // ViewTally is one view of a part.
@@ -74,7 +72,7 @@ type ViewTally struct {
 	Results []ResultID // of its frames, by time of receipt; a store may leave out some of very many
 }
 
-// Verdict returns the most careful verdict of the view's frames.
+// Verdict returns the strictest verdict of the view's frames.
 func (v ViewTally) Verdict() Verdict {
 	var all []Verdict
 	for verdict, n := range v.Frames {
@@ -82,7 +80,7 @@ func (v ViewTally) Verdict() Verdict {
 			all = append(all, Verdict(verdict))
 		}
 	}
-	return MostCareful(all...)
+	return Strictest(all...)
 }
 
 // Add counts one more frame.
@@ -93,16 +91,16 @@ func (p *Part) Add(spec PartSpec, view string, v Verdict) {
 		}
 	}
 	p.tally(view).Frames[v.orUndetermined()]++
-	p.join()
+	p.recompute()
 }
 
-// Change counts a frame again whose view or verdict is another one now.
+// Change recounts a frame whose view or verdict changed.
 func (p *Part) Change(view string, v Verdict, toView string, to Verdict) {
 	if was := p.tally(view); was.Frames[v.orUndetermined()] > 0 {
 		was.Frames[v.orUndetermined()]--
 		p.tally(toView).Frames[to.orUndetermined()]++
 	}
-	p.join()
+	p.recompute()
 }
 
 // orUndetermined is v, or UNDETERMINED for a value that is no verdict.
@@ -113,7 +111,7 @@ func (v Verdict) orUndetermined() Verdict {
 	return v
 }
 
-// tally returns the count of a view, made where there is none.
+// tally returns the counters of a view, and creates them if needed.
 func (p *Part) tally(view string) *ViewTally {
 	at := func() int { return slices.IndexFunc(p.Views, func(t ViewTally) bool { return t.View == view }) }
 	i := at()
@@ -128,8 +126,8 @@ func (p *Part) tally(view string) *ViewTally {
 	return &p.Views[i]
 }
 
-// join works out what follows from the frames.
-func (p *Part) join() {
+// recompute derives Complete, Closed and Verdict from the view counters.
+func (p *Part) recompute() {
 	p.Views = slices.DeleteFunc(p.Views, func(t ViewTally) bool { return t.Frames == [4]int{} })
 	p.Complete = len(p.Views) > 0 && len(p.Missing()) == 0
 	p.Closed = p.Closed && !p.Complete
@@ -140,10 +138,10 @@ func (p *Part) join() {
 	if !p.Complete {
 		verdicts = append(verdicts, Undetermined)
 	}
-	p.Verdict = MostCareful(verdicts...)
+	p.Verdict = Strictest(verdicts...)
 }
 
-// Missing returns the views that were asked for and are not there.
+// Missing returns the required views that have not arrived.
 func (p *Part) Missing() (missing []string) {
 	for _, asked := range p.Asked {
 		if !slices.ContainsFunc(p.Views, func(t ViewTally) bool { return t.View == asked }) {
@@ -163,9 +161,10 @@ func (p *Part) Frames() (n int) {
 	return n
 }
 
-// Tell reports whether others are to be told of a part that was before and is now p: when it is complete or closed, and
-// again when its verdict, its views or its serial changed, or it decides again.
-func (p *Part) Tell(before Part) bool {
+// ShouldNotify reports whether the change from before to p is an event for webhooks and other consumers. The first
+// event is when the part is complete or closed. Others follow when its verdict, completeness or serial changes, or when
+// it becomes the deciding run again.
+func (p *Part) ShouldNotify(before Part) bool {
 	return (p.Complete || p.Closed) && len(p.Views) > 0 && (before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
 		p.Serial != before.Serial || before.Replaced && !p.Replaced)
 }
@@ -193,13 +192,13 @@ func (p *Part) Merge(r Part) {
 		}
 		t.Results = append(slices.Clip(t.Results), v.Results...)
 	}
-	p.join()
+	p.recompute()
 }
 
-// Clear leaves out all frames: another part has them.
+// Clear removes all frames, after they were merged into another part.
 func (p *Part) Clear() {
 	p.Views = nil
-	p.join()
+	p.recompute()
 }
 
 func later(a, b time.Time) time.Time {
@@ -219,13 +218,13 @@ type PartQuery struct {
 	Lines                  []string  `json:",omitempty"` // as those of Query
 
 	Limit  int    // page size, 1..1000; 0 means 100
-	Cursor string // opaque, from the page before
+	Cursor string // opaque, from the previous page
 }
 
-// PartChanges says which changes of parts one waits for.
+// PartChanges describes a long poll for changed parts.
 type PartChanges struct {
-	After  string        // the cursor of the call before; empty: from now on, "0": from the first one
-	Events bool          // only what others are told of, see Part.Tell
+	After  string        // the cursor of the previous call; empty: from now on, "0": from the first one
+	Events bool          // only notification events, see Part.ShouldNotify
 	Wait   time.Duration // how long to wait for the first one; 0: not at all
 }
 

@@ -44,7 +44,7 @@ func TestPartIsItsMostCarefulFrame(t *testing.T) {
 		if !p.Complete {
 			all = append(all, Undetermined)
 		}
-		if want := MostCareful(all...); p.Verdict != want || p.Frames() != len(frames) {
+		if want := Strictest(all...); p.Verdict != want || p.Frames() != len(frames) {
 			t.Fatalf("got %v of %d frames, want %v of %d", p.Verdict, p.Frames(), want, len(frames))
 		}
 		if len(frames) > 0 && !slices.Equal(p.Missing(), missing) && len(p.Missing())+len(missing) > 0 {
@@ -83,7 +83,7 @@ func TestMoreViewsThanAreToldApart(t *testing.T) {
 // Nothing but a complete run of good frames that no other replaced may pass, and what is asked besides never makes a
 // yes of a no.
 func TestMayPassSaysYesToGoodPartsAlone(t *testing.T) {
-	if (Passage{}).Yes || MayPass(nil, PassageTerms{}).Yes || MayPass(&Part{}, PassageTerms{}).Yes {
+	if (InterlockResult{}).Yes || MayPass(nil, InterlockTerms{}).Yes || MayPass(&Part{}, InterlockTerms{}).Yes {
 		t.Fatal("nothing is known, and the part may pass")
 	}
 	yes := 0
@@ -102,7 +102,7 @@ func TestMayPassSaysYesToGoodPartsAlone(t *testing.T) {
 		p := joined(spec, frames)
 		p.Recipe, p.OtherRecipe, p.First = "a", name.Draw(t, "other"), at("first")
 		p.Replaced = rapid.IntRange(0, 3).Draw(t, "replaced") == 0
-		terms := PassageTerms{Recipe: name.Draw(t, "recipe")}
+		terms := InterlockTerms{Recipe: name.Draw(t, "recipe")}
 		if rapid.Bool().Draw(t, "since") {
 			terms.Since = at("after")
 		}
@@ -135,18 +135,18 @@ func TestWhyAPartMayNotPass(t *testing.T) {
 	same := func(*Part) {}
 	for _, c := range []struct {
 		part  *Part
-		terms PassageTerms
-		want  Passage
+		terms InterlockTerms
+		want  InterlockResult
 	}{
-		{nil, PassageTerms{}, Passage{Refusal: RefusalNotInspected, Why: "the part was not inspected at this station"}},
-		{part(same, Pass), PassageTerms{}, Passage{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing"}},
-		{part(same, Fail), PassageTerms{}, Passage{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL"}},
-		{part(same, Pass, Review), PassageTerms{}, Passage{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW"}},
-		{part(same, Pass, Pass), PassageTerms{Recipe: "boards"}, Passage{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards"`}},
-		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), PassageTerms{Recipe: "board"}, Passage{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board"`}},
-		{part(same, Pass, Pass), PassageTerms{Since: epoch}, Passage{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z"}},
-		{part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass), PassageTerms{Since: epoch.Add(-time.Minute)}, Passage{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, by a clock that was set by 1h0m0s since: measure it again"}},
-		{part(same, Pass, Pass), PassageTerms{Recipe: "board"}, Passage{Yes: true, Why: "the part is PASS"}},
+		{nil, InterlockTerms{}, InterlockResult{Refusal: RefusalNotInspected, Why: "the part was not inspected at this station"}},
+		{part(same, Pass), InterlockTerms{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing"}},
+		{part(same, Fail), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL"}},
+		{part(same, Pass, Review), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW"}},
+		{part(same, Pass, Pass), InterlockTerms{Recipe: "boards"}, InterlockResult{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards"`}},
+		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board"`}},
+		{part(same, Pass, Pass), InterlockTerms{Since: epoch}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z"}},
+		{part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass), InterlockTerms{Since: epoch.Add(-time.Minute)}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, by a clock that was set by 1h0m0s since: measure it again"}},
+		{part(same, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Yes: true, Why: "the part is PASS"}},
 	} {
 		if got := MayPass(c.part, c.terms); got != c.want {
 			t.Errorf("got %+v, want %+v", got, c.want)

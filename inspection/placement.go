@@ -1,7 +1,7 @@
 package inspection
 
-// Placement says how a frame was laid into a model's input, so that boxes find their way back. A point of the frame in
-// pixels, p, lies at p*Scale+Offset in the input; Width and Height are the frame's, in pixels.
+// Placement is the transform from frame to model input, used to map boxes back. A frame point p, in pixels, lies at
+// p*Scale+Offset in the input. Width and Height are the frame's.
 type Placement struct {
 	ScaleX, ScaleY   float64
 	OffsetX, OffsetY float64

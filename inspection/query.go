@@ -12,19 +12,19 @@ type Query struct {
 	Verdicts                       []Verdict // effective verdicts
 	From, To                       time.Time // by time of receipt, From inclusive, To exclusive
 	Simulated                      SimulatedFilter
-	Open                           bool // only those on which a person has still to decide, see the function Open
-	// only of these lines, which are what a caller may see; none: all
+	Open                           bool // only results that await review, see NeedsReview
+	// Lines restricts the query to the lines that the caller may see. Empty: all.
 	Lines []string `json:",omitempty"`
 
 	Ascending bool   // oldest first; newest first otherwise
 	Limit     int    // page size, 1..1000; 0 means DefaultLimit
-	Cursor    string // opaque, from the page before
+	Cursor    string // opaque, from the previous page
 }
 
-// SimulatedFilter says which side of the wall between line and simulation is asked for.
+// SimulatedFilter selects production results, simulated results or both.
 type SimulatedFilter uint8
 
-// The sides. The zero value leaves simulated results out.
+// The filters. The zero value excludes simulated results.
 const (
 	SimulatedExclude SimulatedFilter = iota
 	SimulatedOnly
@@ -34,7 +34,7 @@ const (
 // DefaultLimit is the size of a page where a query names none.
 const DefaultLimit = 100
 
-// Page is one page of results in a stable order, see Place.
+// Page is one page of results in a stable order, see Position.
 type Page struct {
 	Results []Result
 	Next    string // cursor of the next page; empty at the end

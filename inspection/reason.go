@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// reasons is looked through in order: the narrower error stands before the wider one.
+// reasons is searched in order, so specific errors precede general ones.
 var reasons = [...]struct {
 	err    error
 	reason Reason

@@ -7,7 +7,7 @@ import "time"
 type Recipe struct {
 	Name     string
 	Revision int
-	Digest   string // SHA-256 over YAML and template pictures, hexadecimal
+	Digest   string // SHA-256 over YAML and template images, hexadecimal
 
 	Model     ModelSelector
 	Reference ReferenceSpec
@@ -16,7 +16,7 @@ type Recipe struct {
 
 	PxPerMM map[string]float64 // by view; "*" stands for every other view; absent: sizes in mm are refused at parse
 	Regions []Region
-	Classes map[string]ClassRule // by model label; "*" rules every other label
+	Classes map[string]ClassRule // by model label; "*" applies to all other labels
 
 	ReportAt      float64 // floor of kept candidates, in [0, 1]
 	MaxCandidates int     // kept candidates that were not called, at most
@@ -51,12 +51,12 @@ func (m ModelSelector) String() string {
 	return m.Name + "@" + m.Version
 }
 
-// Align says how a frame is laid over its template before the model sees the pair.
+// Align says how a frame is registered to its template before inference.
 type Align uint8
 
-// The ways to align.
+// The alignment modes.
 const (
-	AlignNone        Align = iota // taken as they are
+	AlignNone        Align = iota // no alignment
 	AlignTranslation              // the shift is measured and undone, up to the limit
 )
 
@@ -67,13 +67,13 @@ func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align
 
 // ReferenceSpec is the recipe's set of defect-free templates.
 type ReferenceSpec struct {
-	// by reference key (the file's name without its ending); empty: the model takes no template
+	// Templates are keyed by reference key: the file name without extension. Empty: the model uses none.
 	Templates  map[string]Template
 	Align      Align
 	MaxShiftPx float64 // a frame shifted further, in pixels of the frame, is refused with ReasonAlignment
 }
 
-// Template is one template picture as it was read when the recipe was parsed.
+// Template is one template image as it was read when the recipe was parsed.
 type Template struct {
 	Key    string
 	Path   string
@@ -82,20 +82,21 @@ type Template struct {
 	Digest string // SHA-256 of Data, hexadecimal
 }
 
-// ImageLimits are what a picture must meet before a model's word on it counts. A nil bound does not limit.
+// ImageLimits are the quality limits that an image must meet to pass. A nil bound does not limit.
 type ImageLimits struct {
-	// by view; "*" stands for every other view; absent: any, unless the recipe says something in pixels
+	// Size is keyed by view, with "*" for all other views. If absent, any size is allowed unless the recipe has pixel
+	// settings.
 	Size             map[string]Size
 	MinMean, MaxMean *float64 // grey mean, 0..255
 	MinContrast      *float64 // grey standard deviation, 0..255
-	MinSharpness     *float64 // variance of the Laplacian of the grey picture
-	RefuseRepeated   bool     // refuse a picture identical to the same camera's frame before
+	MinSharpness     *float64 // variance of the Laplacian of the grey image
+	RefuseRepeated   bool     // refuse an image identical to the same camera's previous frame
 }
 
-// Tiling says how a large picture is cut into samples. The zero value: it is not, the model sees every picture whole.
+// Tiling says how a large image is cut into samples. The zero value: it is not, the model sees every image whole.
 type Tiling struct {
 	Width, Height int // of a tile, px of the frame
-	Overlap       int // px that tiles beside each other share at least
+	Overlap       int // minimum overlap of adjacent tiles, px
 }
 
 // Region is a polygon in pixels of the frame as it came.
@@ -125,7 +126,7 @@ type ClassRule struct {
 
 // KeepPolicy says which images of PASS frames are kept; images of all other frames always are.
 type KeepPolicy struct {
-	PassEvery int // keep one PASS image in so many per camera; 0: none, 1: all
+	PassEvery int // keep every n-th PASS image per camera; 0: none, 1: all
 }
 
 // Rule returns the rule for a model label, and false when the recipe has none.

@@ -10,12 +10,12 @@ import (
 // ImageState says where a frame's image bytes are. The zero value is ImagePending.
 type ImageState uint8
 
-// The states. Kept is said only of bytes that are on disk under their SHA-256.
+// The states. ImageKept guarantees that the bytes are on disk and match their SHA-256.
 const (
 	ImagePending ImageState = iota // to be written
 	ImageKept                      // on disk, synced, SHA-256 known
-	ImageShed                      // given up by rule: PASS not kept, back-pressure, retention
-	ImageLost                      // should be there and is not
+	ImageShed                      // discarded by policy: PASS sampling, back-pressure, retention
+	ImageLost                      // missing unexpectedly
 )
 
 var imageStateNames = [...]string{ImagePending: "pending", ImageKept: "kept", ImageShed: "shed", ImageLost: "lost"}
@@ -46,16 +46,16 @@ type ImageInfo struct {
 	Height      int         `json:"height,omitempty"`
 	Stride      int         `json:"stride,omitempty"`
 	Size        int64       `json:"size"` // bytes as received
-	// of those bytes, in 32 hexadecimal digits; tells a repeat from another image
+	// XXH128 of the bytes, in 32 hexadecimal digits. It distinguishes a redelivery from a different image.
 	XXH128 string `json:"xxh128,omitempty"`
-	// of those bytes, in 64 hexadecimal digits, once they were kept; proves the file
+	// SHA256 of the bytes, in 64 hexadecimal digits, set once they are stored. It verifies the file.
 	SHA256 string     `json:"sha256,omitempty"`
 	Ref    string     `json:"ref,omitempty"`  // where the store keeps them; opaque
 	Node   string     `json:"node,omitempty"` // that holds the file, with a shared database; else empty
 	State  ImageState `json:"state"`
 }
 
-// Announcement is a verdict that left for the line: the desk's reply, or what the camera itself told the gate.
+// Announcement is a verdict that was sent to the line: the node's reply, or the camera's own fallback.
 type Announcement struct {
 	Verdict Verdict   `json:"verdict"`
 	Source  Source    `json:"source"` // SourceModel where it repeats a model's verdict, else who fell back
@@ -66,12 +66,12 @@ type Announcement struct {
 // MaxDrop bounds the frames of one Drop, each of which becomes a row in one transaction while every other commit waits.
 const MaxDrop = 10_000
 
-// Drop is a run of frames of one stream that the camera gave up or never sent: seqs First..Last, inclusive.
+// Drop is a range of frames of one stream that the camera discarded or never sent: seqs First..Last, inclusive.
 type Drop struct {
 	Key       FrameKey // Seq is not used
 	First     uint64
 	Last      uint64
-	Reason    string // the camera's words
+	Reason    string // as reported by the camera
 	Simulated bool
 	At        time.Time
 	Serial    string    // of all these frames; empty where it is not known
@@ -84,8 +84,8 @@ type Drop struct {
 // MaxDetail bounds the detail of a Drop in bytes.
 const MaxDetail = 512
 
-// CutDetail makes words fit to be a detail: one line of printable UTF-8, not longer than MaxDetail.
-func CutDetail(s string) string {
+// TruncateDetail converts s to one line of printable UTF-8 of at most MaxDetail bytes.
+func TruncateDetail(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return ' '
@@ -106,7 +106,7 @@ func (d Drop) Validate() error {
 	case d.Last < d.First:
 		return fmt.Errorf("%w: frames %d to %d: last_seq must not be less than first_seq", ErrInvalid, d.First, d.Last)
 	case d.Last-d.First >= MaxDrop:
-		return fmt.Errorf("%w: frames %d to %d: split it, %d are taken at a time", ErrInvalid, d.First, d.Last, MaxDrop)
+		return fmt.Errorf("%w: frames %d to %d: split it, the limit is %d", ErrInvalid, d.First, d.Last, MaxDrop)
 	case len(d.Detail) > MaxDetail:
 		return fmt.Errorf("%w: detail has %d bytes: cut it to %d", ErrInvalid, len(d.Detail), MaxDetail)
 	}
@@ -119,8 +119,8 @@ func (d Drop) Validate() error {
 	return ValidName("recipe", d.Recipe)
 }
 
-// Result is what is known of one frame: its metadata (Frame.Image.Data is nil), every judgement in the order of their
-// recording, and the fold over them.
+// Result is the record of one frame: its metadata (Frame.Image.Data is nil), all judgements in recording order, and the
+// effective verdict.
 type Result struct {
 	ID           ResultID
 	Frame        Frame
@@ -131,13 +131,12 @@ type Result struct {
 	Effective    Effect
 	Received     time.Time // wall clock of the node that recorded it first
 	Recorded     time.Time // wall clock of the commit
-	Revision     uint64    // grows by one change anywhere in the store; what a watch cursor counts
+	Revision     uint64    // store-wide number of its last change, as in watch cursors
 	Node         string    // that recorded the frame and has its image; the server fills it in
 	Number       int64     // rises in the order of recording
 }
 
-// Primary returns the judgement that the desk recorded first, and the zero Judgement (UNDETERMINED) where there is
-// none.
+// Primary returns the first recorded judgement, or the zero Judgement (UNDETERMINED) if there is none.
 func (r Result) Primary() Judgement {
 	if len(r.Judgements) == 0 {
 		return Judgement{}
@@ -163,7 +162,7 @@ type Entry struct {
 	Judgement    *Judgement
 	Announcement *Announcement
 	Drop         *Drop
-	Simulated    bool     // which side of the wall the key is on, for what comes before its frame
+	Simulated    bool     // classifies an entry that arrives before its frame
 	Part         PartSpec // of the frame's recipe
 }
 

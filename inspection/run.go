@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// maxRunSources bounds the sources of a run that are told apart.
+// maxRunSources bounds the distinct sources of a run.
 const maxRunSources = maxPartViews
 
 // RunOrder holds what puts a run in order with the other runs of its serial at its station. See ADR 0027.
@@ -41,9 +41,9 @@ func SourceOf(f *Frame, at CaptureTime) RunSource {
 	}
 }
 
-// Takes reports whether a frame without a run id belongs to the run. One that was taken close to the run's start does:
-// a double trigger must not wash a FAIL away. A later one begins a new run, so that a repaired part can pass.
-func (o *RunOrder) Takes(taken Instant) bool {
+// Includes reports whether a frame without a run id belongs to the run. One captured near the run's start does, so that
+// a double trigger cannot replace a FAIL. A later one begins a new run, so that a repaired part can pass.
+func (o *RunOrder) Includes(taken Instant) bool {
 	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
 }
 
@@ -117,12 +117,12 @@ func (p *Part) Supersedes(old *Part) bool {
 		return true
 	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
 		return false
-	case received <= old.Order.LastBad: // a bad frame that comes late can only harden, whatever age it states
+	case received <= old.Order.LastBad: // a late bad frame still counts, whatever age it states
 		return false
 	case p.RunID == "" && taken < old.Order.Until: // it may be a double trigger that was delivered late
 		return false
 	}
-	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool { return !p.Order.follows(s) })
+	return !slices.ContainsFunc(old.Order.Sources, func(s RunSource) bool { return !p.Order.mayReplace(s) })
 }
 
 // NumberedBefore reports whether a camera gave a frame of the run a lower number than one of the other run. A camera
@@ -135,8 +135,8 @@ func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 	})
 }
 
-// follows reports whether the run may replace an older image, as far as a conflict of cameras goes.
-func (o *RunOrder) follows(old RunSource) bool {
+// mayReplace reports whether camera conflicts allow the run to replace an older image.
+func (o *RunOrder) mayReplace(old RunSource) bool {
 	// Only a conflict that still lasts counts: when it is resolved, a new measurement must be able to pass.
 	conflict := NoConflict
 	sameCamera, sameSession := false, false
@@ -150,11 +150,11 @@ func (o *RunOrder) follows(old RunSource) bool {
 	return conflict == NoConflict || sameSession || conflict == ConflictCamera && sameCamera
 }
 
-// Outranks reports whether p decides rather than other, where neither supersedes the other. The more careful verdict
+// Outranks reports whether p decides rather than other, where neither supersedes the other. The stricter verdict
 // decides, and of equal ones the newer run.
 func (p *Part) Outranks(other *Part) bool {
 	if p.Verdict != other.Verdict {
-		return p.Verdict.MoreCareful(other.Verdict)
+		return p.Verdict.StricterThan(other.Verdict)
 	}
 	if p.Order.held() != other.Order.held() {
 		return p.Order.held()
@@ -164,12 +164,12 @@ func (p *Part) Outranks(other *Part) bool {
 	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(p.Run, other.Run)) > 0
 }
 
-// RepeatWindow is the time within which very many runs of one serial mean that it is no serial.
+// RepeatWindow is the period within which too many runs of one serial suggest a placeholder, such as a no-read text.
 const RepeatWindow = 10 * time.Minute
 
-// Follow notes the run that was recorded before this one, and reports whether the serial now has more than limit runs
-// within RepeatWindow.
-func (o *RunOrder) Follow(previous RunOrder, limit int) (tooMany bool) {
+// TrackRepeats notes the run that was recorded before this one, and reports whether the serial now has more than limit
+// runs within RepeatWindow.
+func (o *RunOrder) TrackRepeats(previous RunOrder, limit int) (tooMany bool) {
 	recent := slices.DeleteFunc(append(slices.Clone(previous.Recent), previous.Start), func(start Instant) bool {
 		return o.Start.Sub(start).Abs() > RepeatWindow
 	})

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Size is a picture's, in pixels. In a recipe the zero value stands for any size.
+// Size is an image size in pixels. In a recipe the zero value means any size.
 type Size struct{ Width, Height int }
 
-// String writes the size as people do, with its unit.
+// String formats the size with its unit.
 func (s Size) String() string { return fmt.Sprintf("%d x %d px", s.Width, s.Height) }
 
-// SizeOf returns the size that pictures of a view must have, and false where the recipe states none.
+// SizeOf returns the size that images of a view must have, and false where the recipe states none.
 func (r *Recipe) SizeOf(view string) (Size, bool) {
 	if s, ok := r.Image.Size[view]; ok {
 		return s, true
@@ -24,9 +24,9 @@ func (r *Recipe) SizeOf(view string) (Size, bool) {
 	return s, ok
 }
 
-// InPixels names the keys by which the recipe says something that holds for one size of pictures of a view alone. A
-// limit on the shift is not among them: it comes with templates, which have a size.
-func (r *Recipe) InPixels(view string) []string {
+// PixelSettings returns the recipe keys whose values depend on the image size of a view. max_shift_px is excluded,
+// because templates already fix the size.
+func (r *Recipe) PixelSettings(view string) []string {
 	var said []string
 	add := func(is bool, key string) {
 		if is {
@@ -37,13 +37,13 @@ func (r *Recipe) InPixels(view string) []string {
 	add(r.Scale(view) > 0, "px_per_mm")
 	add(slices.ContainsFunc(slices.Collect(maps.Values(r.Classes)), func(c ClassRule) bool { return c.MinSizePx > 0 && !c.Ignore }), "min_size_px")
 	add(r.Tiling != Tiling{}, "tiling")
-	add(r.Image.MinSharpness != nil, "min_sharpness") // binning makes a blurred picture sharp
+	add(r.Image.MinSharpness != nil, "min_sharpness") // binning makes a blurred image sharp
 	return said
 }
 
-// Unsized returns the views for which the recipe says something in pixels and not for which size of picture; "" stands
-// for frames without a view. A recipe with templates has none: its pictures have their size.
-func (r *Recipe) Unsized() []string {
+// UnsizedViews returns the views that have pixel settings but no stated image size; "" stands for frames without a
+// view. A recipe with templates has none.
+func (r *Recipe) UnsizedViews() []string {
 	if _, all := r.Image.Size["*"]; all || len(r.Reference.Templates) > 0 {
 		return nil
 	}
@@ -57,14 +57,14 @@ func (r *Recipe) Unsized() []string {
 	slices.Sort(views)
 	return slices.DeleteFunc(slices.Compact(views), func(view string) bool {
 		_, stated := r.SizeOf(view)
-		return stated || len(r.InPixels(view)) == 0
+		return stated || len(r.PixelSettings(view)) == 0
 	})
 }
 
 var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 
-// WriteSize says what to write into the recipe's YAML so that it states these sizes by view.
-func (r *Recipe) WriteSize(sizes map[string]Size) string {
+// SizeHint returns the instruction for adding these sizes, by view, to the recipe's YAML.
+func (r *Recipe) SizeHint(sizes map[string]Size) string {
 	l := r.Image
 	if l.Size == nil && l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil && !l.RefuseRepeated {
 		return "write image: {" + sizeLine(sizes) + "}"
@@ -98,16 +98,15 @@ func sizeLine(sizes map[string]Size) string {
 	return "size: {" + strings.Join(rows, ", ") + "}"
 }
 
-// lookAtSize refuses a picture of another size than the recipe is for, and one where nobody said which size that is. It
-// reports whether defects may be called in it: where the size is unknown they are, for that can fail a part and pass
-// none.
-func (c *court) lookAtSize(o Observation) bool {
+// checkSize refuses an image whose size differs from the recipe's, or whose required size is not stated. It reports
+// whether defects may be called. They may if the size is not stated, because calling can never pass a part.
+func (c *evaluation) checkSize(o Observation) bool {
 	if o.Facts == nil { // which is refused already
 		return true
 	}
 	has := Size{o.Facts.Width, o.Facts.Height}
 	want, stated := c.recipe.SizeOf(o.View)
-	said := c.recipe.InPixels(o.View)
+	said := c.recipe.PixelSettings(o.View)
 	if stated && (want == Size{} || want == has) || !stated && (len(said) == 0 || o.Compared) {
 		return true
 	}
@@ -117,11 +116,11 @@ func (c *court) lookAtSize(o Observation) bool {
 	}
 	line[o.View] = has
 	if stated {
-		c.refuse(ReasonImageLimits, "the picture is %v, the recipe is for %v: set the camera back to that size (binning, region); or measure anew what the recipe says in pixels, and %s",
-			has, want, c.recipe.WriteSize(line))
+		c.refuse(ReasonImageLimits, "the image is %v, the recipe is for %v: set the camera back to that size (binning, region); or update the recipe's pixel values, and %s",
+			has, want, c.recipe.SizeHint(line))
 		return false
 	}
-	c.refuse(ReasonImageLimits, "the picture is %v, and the recipe does not say for which size its %s hold: if they were measured on such pictures, %s",
-		has, strings.Join(said, ", "), c.recipe.WriteSize(line))
+	c.refuse(ReasonImageLimits, "the image is %v, and the recipe does not say for which size its %s hold: if they were measured on such images, %s",
+		has, strings.Join(said, ", "), c.recipe.SizeHint(line))
 	return true
 }

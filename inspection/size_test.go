@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestJudgeAnotherSize: a region drawn on 640 x 480 px covers the whole picture once the camera bins 2 x 2.
+// TestJudgeAnotherSize: a region drawn on 640 x 480 px covers the whole image once the camera bins 2 x 2.
 func TestJudgeAnotherSize(t *testing.T) {
 	recipe := func(sizes map[string]Size) *Recipe {
 		r := boardRecipe()
@@ -76,10 +76,10 @@ func TestInPixels(t *testing.T) {
 	} {
 		r := boardRecipe()
 		change(r)
-		if got := strings.Join(r.InPixels("top"), ", "); got != want {
+		if got := strings.Join(r.PixelSettings("top"), ", "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := r.InPixels("side"); slices.Contains([]string{"regions", "px_per_mm"}, want) && len(got) > 0 {
+		if got := r.PixelSettings("side"); slices.Contains([]string{"regions", "px_per_mm"}, want) && len(got) > 0 {
 			t.Errorf("%s of another view: got %q", want, got)
 		}
 	}

@@ -2,8 +2,8 @@ package inspection
 
 import "fmt"
 
-// Verdict is what the line is told about a frame or a part. The zero value is Undetermined: nobody judged it, and a
-// line must treat it as not good.
+// Verdict is the outcome for a frame or a part. The zero value is Undetermined: it was not judged, and a line must
+// treat it as not good.
 type Verdict uint8
 
 // The verdicts. Other systems call them OK, NG or REJECT, HOLD, and NOT_INSPECTED.
@@ -16,8 +16,8 @@ const (
 
 var verdictNames = [...]string{Undetermined: "UNDETERMINED", Pass: "PASS", Review: "REVIEW", Fail: "FAIL"}
 
-// care orders the verdicts from the mildest to the most careful: PASS < REVIEW < UNDETERMINED < FAIL.
-var care = [...]uint8{Pass: 0, Review: 1, Undetermined: 2, Fail: 3}
+// strictness orders the verdicts from the mildest to the strictest: PASS < REVIEW < UNDETERMINED < FAIL.
+var strictness = [...]uint8{Pass: 0, Review: 1, Undetermined: 2, Fail: 3}
 
 // String returns the verdict's name in capitals.
 func (v Verdict) String() string { return enumName(verdictNames[:], uint8(v), "Verdict") }
@@ -40,25 +40,25 @@ func (v *Verdict) UnmarshalText(b []byte) (err error) {
 // Valid reports whether v is one of the four verdicts.
 func (v Verdict) Valid() bool { return int(v) < len(verdictNames) }
 
-// MoreCareful reports whether v is strictly more careful than other in the order FAIL > UNDETERMINED > REVIEW > PASS.
+// StricterThan reports whether v is strictly stricter than other in the order FAIL > UNDETERMINED > REVIEW > PASS.
 // A value that is no verdict counts as UNDETERMINED.
-func (v Verdict) MoreCareful(other Verdict) bool { return v.rank() > other.rank() }
+func (v Verdict) StricterThan(other Verdict) bool { return v.rank() > other.rank() }
 
 func (v Verdict) rank() uint8 {
 	if !v.Valid() {
-		return care[Undetermined]
+		return strictness[Undetermined]
 	}
-	return care[v]
+	return strictness[v]
 }
 
-// MostCareful returns the most careful of vs, and Undetermined when vs is empty: nothing said is not good.
-func MostCareful(vs ...Verdict) Verdict {
+// Strictest returns the strictest of vs, or Undetermined if vs is empty.
+func Strictest(vs ...Verdict) Verdict {
 	if len(vs) == 0 {
 		return Undetermined
 	}
 	most := vs[0]
 	for _, v := range vs[1:] {
-		if v.MoreCareful(most) {
+		if v.StricterThan(most) {
 			most = v
 		}
 	}
@@ -68,7 +68,7 @@ func MostCareful(vs ...Verdict) Verdict {
 	return most
 }
 
-// FallbackVerdict reports whether v may stand as a fallback: whatever was not judged by a model is never PASS.
+// FallbackVerdict reports whether v is allowed as a fallback. PASS never is.
 func (v Verdict) FallbackVerdict() bool { return v == Fail || v == Review || v == Undetermined }
 
 // enumName and parseEnum keep the textual enums of this package alike.

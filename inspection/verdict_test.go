@@ -26,23 +26,23 @@ func TestCarefulOrder(t *testing.T) {
 	order := []Verdict{Pass, Review, Undetermined, Fail}
 	for i, a := range order {
 		for j, b := range order {
-			if got := a.MoreCareful(b); got != (i > j) {
+			if got := a.StricterThan(b); got != (i > j) {
 				t.Errorf("%v more careful than %v: got %v, want %v", a, b, got, i > j)
 			}
 		}
 	}
-	if bad := Verdict(4); bad.MoreCareful(Undetermined) || Undetermined.MoreCareful(bad) || !bad.MoreCareful(Review) {
+	if bad := Verdict(4); bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) || !bad.StricterThan(Review) {
 		t.Error("a value that is no verdict does not count as UNDETERMINED")
 	}
 }
 
 func TestMostCareful(t *testing.T) {
-	if got := MostCareful(); got != Undetermined {
+	if got := Strictest(); got != Undetermined {
 		t.Errorf("of nothing: got %v, want UNDETERMINED", got)
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		vs := rapid.SliceOfN(rapid.Map(rapid.Uint8Range(0, 5), func(x uint8) Verdict { return Verdict(x) }), 1, 6).Draw(t, "verdicts")
-		got := MostCareful(vs...)
+		got := Strictest(vs...)
 		if !got.Valid() {
 			t.Fatalf("got %v", got)
 		}

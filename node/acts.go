@@ -107,12 +107,12 @@ func (n *Node) exchangeActs(ctx context.Context) error {
 	n.acts.syncing.Lock()
 	known := n.remember(stored)
 	n.acts.syncing.Unlock()
-	n.access.Learn(known)
+	n.access.Merge(known)
 	if lacking := inspection.NewerActs(known, stored); len(lacking) > 0 {
 		_, err = n.store.RecordActs(ctx, lacking...)
 	}
 	if n.certs != nil {
-		err = errors.Join(err, n.certs.Learn(ctx, known))
+		err = errors.Join(err, n.certs.Merge(ctx, known))
 	}
 	return err
 }

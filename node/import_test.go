@@ -35,7 +35,7 @@ func TestANodeImportsItsOwnDirectory(t *testing.T) {
 	}
 	says(cfg.Node.DataDir, "record.url is empty")
 	cfg.Record.URL, cfg.Record.PasswordFile = db.URL, db.PasswordFile
-	says(t.TempDir(), "is no data directory")
+	says(t.TempDir(), "is not a data directory")
 	says(cfg.Node.DataDir, "stop that node")
 	_ = old.Close()
 	says(cfg.Node.DataDir, "1 new results (0 were there)")

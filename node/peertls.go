@@ -44,7 +44,7 @@ func (n *Node) transport(to cluster.Member) credentials.TransportCredentials {
 // peerCredentials close a connection to another node when that node's certificate expires or is revoked.
 type peerCredentials struct {
 	credentials.TransportCredentials
-	keeper *certs.Keeper
+	keeper *certs.Manager
 }
 
 func (p peerCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {

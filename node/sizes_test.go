@@ -52,7 +52,7 @@ regions: [{name: label, kind: exclude, polygon: [[0, 0], [320, 0], [320, 240], [
 	h.Restart(func(*node.Config) { h.WriteRecipe("strip.yaml", text+"image: {size: [1280, 1280]}\n") })
 	h.WaitReady()
 	says("")
-	send(inspection.Undetermined, "the picture is 640 x 640 px, the recipe is for 1280 x 1280 px")
+	send(inspection.Undetermined, "the image is 640 x 640 px, the recipe is for 1280 x 1280 px")
 	h.Restart(func(*node.Config) { h.WriteRecipe("strip.yaml", text+"image: {size: 640}\n") })
 	h.WaitReady()
 	send(inspection.Pass, "")

@@ -56,8 +56,8 @@ func (l *ledger) RecordActs(_ context.Context, acts ...inspection.Act) ([]inspec
 // guarded is a server that asks who calls, with its keys.
 type guarded struct {
 	*door
-	book   *access.Book
-	keeper *certs.Keeper
+	book   *access.Registry
+	keeper *certs.Manager
 	client *http.Client
 	secure *grpc.ClientConn
 }

@@ -12,7 +12,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Issuer makes certificates for callers, and replaces the node's own. certs.Keeper says more of each.
+// Issuer makes certificates for callers, and replaces the node's own. certs.Manager says more of each.
 type Issuer interface {
 	// Shown returns the certificate that this node shows, as PEM.
 	Shown() []byte

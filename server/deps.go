@@ -330,7 +330,7 @@ type Load struct {
 	Wait                       time.Duration // for a frame that comes now
 }
 
-// Access knows who may call. access.Book is one.
+// Access knows who may call. access.Registry is one.
 type Access interface {
 	// Identify returns whose key it is, and a context that ends with the key, for the reason that its cause says.
 	// ErrUnauthenticated where it is none.
@@ -358,7 +358,7 @@ type Access interface {
 	Redeem(name string) bool
 }
 
-// Certificates are what this node proves by who it is. certs.Keeper has them.
+// Certificates are what this node proves by who it is. certs.Manager has them.
 type Certificates interface {
 	// Server returns how to take calls over TLS, always by the certificates that are in force.
 	Server() *tls.Config

@@ -151,7 +151,7 @@ func (s *Server) identify(by visitor, authorization string) (access.Principal, c
 	if authorization == "" {
 		return by.Principal, by.valid, nil
 	}
-	key, ok := access.KeyIn(authorization)
+	key, ok := access.ParseAuthorization(authorization)
 	if !ok {
 		return access.Principal{}, nil, fmt.Errorf("%w: the header authorization is neither \"Bearer KEY\" nor Basic with the key as the password", inspection.ErrUnauthenticated)
 	}

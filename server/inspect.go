@@ -119,7 +119,7 @@ func (st *stream) hello() error {
 	if err != nil {
 		return status.Error(codes.InvalidArgument, "hello: "+err.Error())
 	}
-	if err := access.Caller(st.ctx).IsCamera(st.key); err != nil {
+	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
 		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
 	}
 	st.greeted.Store(true)

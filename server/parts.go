@@ -145,7 +145,7 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 			return nil, fmt.Errorf("%w: %s is empty: say which part is meant, and which station it leaves", inspection.ErrInvalid, f.name)
 		}
 	}
-	terms := inspection.PassageTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
+	terms := inspection.InterlockTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
 	latest, err := s.deps.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):
@@ -158,7 +158,7 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 	return resp, nil
 }
 
-func fromPassage(p inspection.Passage) *assayv1.MayPassResponse {
+func fromPassage(p inspection.InterlockResult) *assayv1.MayPassResponse {
 	return &assayv1.MayPassResponse{Yes: p.Yes, Refusal: string(p.Refusal), Why: p.Why, Answered: timestamppb.Now()}
 }
 

@@ -266,7 +266,7 @@ func (st *stream) announced(m *assayv1.Announced) error {
 func (st *stream) dropped(m *assayv1.Dropped) error {
 	d := proto.ToDrop(st.key, m)
 	d.Serial, d.RunID, d.Recipe = inspection.CleanName(d.Serial), inspection.CleanName(d.RunID), inspection.CleanName(d.Recipe)
-	d.Reason, d.Detail = words(d.Reason), inspection.CutDetail(d.Detail)
+	d.Reason, d.Detail = words(d.Reason), inspection.TruncateDetail(d.Detail)
 	if d.Recipe == "" && st.recipe == "" {
 		d.Recipe = st.order().Recipe
 	}

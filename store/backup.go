@@ -17,9 +17,9 @@ import (
 // lostAndFound is in the root of a file system that is otherwise empty.
 const lostAndFound = "lost+found"
 
-// Copy copies a data directory to a backup, or a backup to a data directory. A node may run on from meanwhile; to must
-// be empty or missing. The copy is on disk when Copy returns nil, and a node that starts on it knows that it was
-// restored. Both Copy and Open refuse a copy that was interrupted.
+// Copy copies a data directory to a backup, or a backup to a data directory. A node may keep running on the source. The
+// target must be empty or missing. The copy is durable when Copy returns nil, and a node that starts on it knows that
+// it was restored. Both Copy and Open refuse an interrupted copy.
 func Copy(ctx context.Context, from, to string) error {
 	if refuseShared(from) != nil {
 		return fmt.Errorf("the results of %s are in a shared database: back that up with PostgreSQL's tools, and copy the directory as files", from)
@@ -68,9 +68,9 @@ func emptyDir(dir string) (fs.FileInfo, error) {
 	return os.Stat(dir)
 }
 
-// copyDatabase copies one moment of a database. SQLite's backup API would begin anew at each commit of a running node.
+// copyDatabase copies a consistent snapshot. SQLite's backup API would restart at each commit of a running node.
 func copyDatabase(ctx context.Context, from, to string) error {
-	if err := private(to); err != nil {
+	if err := restrictToOwner(to); err != nil {
 		return err
 	}
 	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: from}).EscapedPath()+"?mode=ro&_busy_timeout=5000")

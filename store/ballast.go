@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ballast is a file that does nothing but take room. On a disk without a free byte the database cannot even note that
-// an image is given up, so nothing could ever be given up: then the ballast goes first.
+// ballast is a file that reserves disk space. On a full disk the database cannot even record an eviction, so the
+// ballast is deleted first.
 type ballast struct {
 	path string
 	size int64
@@ -20,15 +20,14 @@ type ballast struct {
 	held bool
 }
 
-// take makes the file, where free bytes beyond reserve allow it. It costs a write of size once, and nothing when it is
-// there.
-func (b *ballast) take(dir string, reserve int64) error {
+// allocate creates the file if it is missing and enough space beyond reserve is free.
+func (b *ballast) allocate(dir string, reserve int64) error {
 	if b.isHeld() {
 		return nil
 	}
 	if info, err := os.Stat(b.path); err != nil || info.Size() != b.size {
 		free, err := diskFree(dir)
-		if err != nil || free < 2*b.size+reserve { // retention makes that room: see over
+		if err != nil || free < 2*b.size+reserve { // retention frees that space, see bytesToFree
 			return err
 		}
 		if err := writeSynced(b.path, make([]byte, b.size)); err != nil {
@@ -41,35 +40,35 @@ func (b *ballast) take(dir string, reserve int64) error {
 	return nil
 }
 
-// isHeld reports whether the room is still taken. While it is not, it belongs to the database alone.
+// isHeld reports whether the ballast exists. While it does not, only the database may use the free space.
 func (b *ballast) isHeld() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.held
 }
 
-// throw removes the file and reports whether that made room.
-func (b *ballast) throw() bool {
+// release removes the file and reports whether that freed space.
+func (b *ballast) release() bool {
 	b.mu.Lock()
 	b.held = false
 	b.mu.Unlock()
 	return os.Remove(b.path) == nil
 }
 
-// mark marks images in their rows, and throws the ballast when the disk has no room for that.
+// mark updates image states, and releases the ballast if the disk is too full for that.
 func (im *Images) mark(ctx context.Context, marks []mark) error {
 	err := im.store.mark(ctx, marks)
-	if errors.Is(err, inspection.ErrDiskFull) && im.ballast.throw() {
-		im.log.Warn("the data disk is full: the ballast made room to give images up; see to the disk", "bytes", im.ballast.size)
-		im.lookNow()
+	if errors.Is(err, inspection.ErrDiskFull) && im.ballast.release() {
+		im.log.Warn("the data disk is full: the ballast file was removed so that images can be evicted; free disk space", "bytes", im.ballast.size)
+		im.triggerRetention()
 		err = im.store.mark(ctx, marks)
 	}
 	return err
 }
 
-// restoreBallast makes the ballast again when there is room for it.
+// restoreBallast makes the ballast again when there is space for it.
 func (im *Images) restoreBallast() {
-	if err := im.ballast.take(im.dir, im.cfg.MinFree); err != nil {
+	if err := im.ballast.allocate(im.dir, im.cfg.MinFree); err != nil {
 		im.log.Warn("the ballast could not be written", "file", im.ballast.path, "error", err)
 	}
 }

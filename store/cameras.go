@@ -28,7 +28,7 @@ func (s *Store) SaveClockOffsets(ctx context.Context, offsets map[inspection.Cam
 // ClockOffsets returns what SaveClockOffsets kept.
 func (s *Store) ClockOffsets(ctx context.Context) (map[inspection.CameraName]time.Duration, error) {
 	offsets := map[inspection.CameraName]time.Duration{}
-	err := s.snapshot(ctx, s.own, func(q querier) error {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT line, station, camera, offset_ns FROM camera_clocks")
 		if err != nil {
 			return err

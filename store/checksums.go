@@ -8,8 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// checksums computes both checksums of an image as its bytes pass: the one that its row has since it came, and the one
-// that its row gets when it is kept.
+// checksums computes an image's XXH128 and SHA-256 in one pass. The row has the first from the start, and gets the
+// second when the file is stored.
 type checksums struct {
 	xxh xxh3.Hasher
 	sha hash.Hash

@@ -44,7 +44,7 @@ func (s *Store) AcquireConsumer(ctx context.Context, name, settings string, ttl 
 		}
 		return one(rows, &c.Name, &c.Cursor, timeColumn{&c.FailingSince}, &c.LastError, &l.Holder, &l.Settings, &l.renewals, &taken)
 	}
-	if s.snapshot(ctx, s.own, func(q querier) error { return read(ctx, q) }) == nil && taken {
+	if s.snapshot(ctx, s.nodePool, func(q querier) error { return read(ctx, q) }) == nil && taken {
 		return c, l, nil // a node that stands by takes no write lock
 	}
 	err = s.w.transact(ctx, func(t *tx) error {
@@ -71,7 +71,7 @@ func (s *Store) AcquireConsumer(ctx context.Context, name, settings string, ttl 
 	return c, l, nil
 }
 
-// RenewConsumer saves a consumer's state and extends its lease to ttl from now; 0 gives it up. ErrStale: the lease has
+// RenewConsumer saves a consumer's state and extends its lease to ttl from now; 0 releases it. ErrStale: the lease has
 // ended, and nothing was saved.
 func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error {
 	err := s.w.transact(ctx, func(t *tx) error {

@@ -10,16 +10,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Consumer is somebody who is told of parts. Its place in the order of their events is all that is kept for it: there
-// is no queue.
+// Consumer is a receiver of part events, such as a webhook. Only its cursor is stored; there is no queue.
 type Consumer struct {
 	Name         string
-	Cursor       uint64    // it has heard of all events up to this one; see inspection.Part.Event
-	FailingSince time.Time // zero: it takes what it is sent
+	Cursor       uint64    // all events up to this one were handled; see inspection.Part.Event
+	FailingSince time.Time // zero: it is healthy
 	LastError    string
 }
 
-// SetAside is a state of a part that a consumer refused to take.
+// SetAside is a dead-letter entry: a revision of a part that a consumer rejected.
 type SetAside struct {
 	Consumer string
 	Part     inspection.ResultID
@@ -28,10 +27,10 @@ type SetAside struct {
 	At       time.Time
 }
 
-// maxSetAside is how many of what was set aside are returned, the latest ones.
+// maxSetAside limits the entries that Refused returns.
 const maxSetAside = 100
 
-// Consumer returns a consumer. One that is new hears of what comes from now on.
+// Consumer returns a consumer's state. A new consumer starts at the current revision.
 func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 	c := Consumer{Name: name}
 	err := s.w.transact(ctx, func(t *tx) error {
@@ -54,7 +53,7 @@ func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 	return c, nil
 }
 
-// SaveConsumer keeps how far a consumer is.
+// SaveConsumer stores a consumer's cursor and failure state.
 func (s *Store) SaveConsumer(ctx context.Context, c Consumer) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		return t.saveConsumer(c)
@@ -70,7 +69,7 @@ func (t *tx) saveConsumer(c Consumer) error {
 	return err
 }
 
-// SetAside keeps what a consumer refused. It replaces what was kept of the same part.
+// SetAside stores a rejected part. It replaces earlier entries for that part.
 func (s *Store) SetAside(ctx context.Context, a SetAside) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		if err := t.clearSetAside(a); err != nil {
@@ -101,7 +100,7 @@ func (t *tx) clearSetAside(a SetAside) error {
 
 // SetAsideAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
 func (s *Store) SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) (page []SetAside, err error) {
-	err = s.snapshot(ctx, s.asks, func(q querier) error {
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		page, err = readSetAside(ctx, q, "AND part > ?2 ORDER BY part LIMIT ?3", consumer, string(after), limit)
 		return err
 	})
@@ -118,9 +117,9 @@ func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]
 	}, "SELECT consumer, part, revision, error, at FROM set_aside WHERE consumer = ?1 "+terms, args...)
 }
 
-// Refused returns how much a consumer refused, and the latest of it.
+// Refused returns the number of a consumer's set-aside parts, and the latest of them.
 func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []SetAside, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) error {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM set_aside WHERE consumer = ?1", consumer)
 		if err != nil {
 			return err
@@ -137,9 +136,9 @@ func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []S
 	return n, latest, nil
 }
 
-// EventsAfter counts the parts that others are still to be told of after a cursor.
+// EventsAfter counts the parts with an event after cursor.
 func (s *Store) EventsAfter(ctx context.Context, cursor uint64) (n int, err error) {
-	err = s.snapshot(ctx, s.asks, func(q querier) error {
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT (SELECT count(*) FROM parts NOT INDEXED WHERE n > ?1 AND event = n)
 			+ (SELECT count(*) FROM parts INDEXED BY parts_told WHERE event > ?1 AND event > n)`, int64(cursor))
 		if err != nil {
@@ -153,9 +152,9 @@ func (s *Store) EventsAfter(ctx context.Context, cursor uint64) (n int, err erro
 	return n, nil
 }
 
-// CursorAt returns the cursor from which on all parts come that had a frame at a time or later.
+// CursorAt returns a cursor that precedes all parts with a frame at or after from.
 func (s *Store) CursorAt(ctx context.Context, from time.Time) (cursor uint64, err error) {
-	err = s.snapshot(ctx, s.asks, func(q querier) error {
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT event - 1 FROM parts NOT INDEXED WHERE event > 0 AND last >= ?1 ORDER BY event LIMIT 1", from.UnixMicro())
 		if err != nil {
 			return err

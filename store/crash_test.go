@@ -61,7 +61,7 @@ func crashChild(dir string) int {
 		}
 		for _, e := range group {
 			if e.Frame != nil && os.Getenv("ASSAY_STORE_CRASH_IMAGES") != "off" {
-				im.Keep(store.Picture{ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: inspection.Fail, Info: e.Image,
+				im.Keep(store.PendingImage{ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: inspection.Fail, Info: e.Image,
 					Data: inspection.NewBuffer(nil, picture(e.Key.Seq, 3000))})
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockExclusive takes the file's lock without waiting. The kernel gives it back when the process ends, however it ends.
+// lockExclusive locks the file without waiting. The kernel releases the lock when the process exits.
 func lockExclusive(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
 
 // diskFree returns the bytes that an ordinary user may still write on path's file system.
@@ -41,8 +41,8 @@ func networkFS(path string) string {
 	return ""
 }
 
-// fileID returns what tells a file from its copies: inode and time of birth. Both outlast a rename, a change of owner,
-// a reboot and a mount elsewhere. It is empty on file systems that are not known to keep them.
+// fileID returns inode and birth time, which distinguish a file from its copies. Both survive a rename, chown, reboot
+// and remount. It is empty on file systems that are not known to preserve them.
 func fileID(path string) string {
 	var fs unix.Statfs_t
 	var st unix.Statx_t

@@ -120,7 +120,7 @@ func TestImagesOnAFullDisk(t *testing.T) {
 		im.Keep(withImage(t, s, seq, inspection.Fail, size, nil))
 		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
 	}
-	pending := []store.Picture{withImage(t, s, many+1, inspection.Fail, size, nil), withImage(t, s, many+2, inspection.Fail, size, nil)}
+	pending := []store.PendingImage{withImage(t, s, many+1, inspection.Fail, size, nil), withImage(t, s, many+2, inspection.Fail, size, nil)}
 	filler := fill(t, disk)
 	for _, p := range pending {
 		im.Keep(p)
@@ -176,7 +176,7 @@ func leave(t *testing.T, disk string, bytes int64) {
 }
 
 // TestImagesAreKeptAgainOnADiskDownToItsReserve: with free bytes between the reserve and what the ballast needs, and
-// with fewer beyond the reserve than a picture has, older images go, the ballast is made and new ones are kept.
+// with fewer beyond the reserve than an image has, older images go, the ballast is made and new ones are kept.
 func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 	const size, ballast, minFree, many = 300_000, 1 << 20, 2 << 20, 20
 	for name, c := range map[string]struct {

@@ -1,7 +1,7 @@
-// Package store keeps what must last: results with every judgement, announcement and disposition, recipe revisions, and
-// the frames' image files. A result is one row per frame key; what comes later is appended beside it, and the effective
-// verdict is folded again in the same transaction. Commit returns only when the group is on disk.
+// Package store persists results with their judgements, announcements and dispositions, as well as parts, recipe
+// revisions and image files, in SQLite or PostgreSQL. A result is one row per frame key. Later evidence is appended,
+// and the effective verdict is recomputed in the same transaction. Commit returns only when the data is durable. See
+// DESIGN.md.
 //
-// It does not judge, does not answer cameras and does not know who asks: it takes inspection's words and gives them
-// back.
+// The package does not judge frames, answer cameras or know its callers. Its API uses the types of package inspection.
 package store

@@ -6,8 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// item is an entry made ready for its transaction: checked, encoded, with nothing left that can be wrong about it
-// alone.
+// item is an entry that was validated and encoded before its transaction.
 type item struct {
 	*inspection.Entry
 	id        inspection.ResultID
@@ -85,13 +84,13 @@ func checkFrame(e *inspection.Entry) error {
 	return nil
 }
 
-// checkJudgement holds the rule that nothing but a model that ran gives PASS; the database holds it again.
+// checkJudgement enforces that only a model gives PASS. A database constraint enforces it too.
 func checkJudgement(j inspection.Judgement) error {
 	switch {
 	case !j.Verdict.Valid():
 		return fmt.Errorf("%w: judgement's verdict %s", inspection.ErrInvalid, j.Verdict)
 	case j.Verdict == inspection.Pass && j.Source != inspection.SourceModel:
-		return fmt.Errorf("%w: a PASS from source %s: only a model's is one", inspection.ErrInvalid, j.Source)
+		return fmt.Errorf("%w: a PASS from source %s: only a model may give PASS", inspection.ErrInvalid, j.Source)
 	case j.Verdict == inspection.Pass && j.Model.Digest == "":
 		return fmt.Errorf("%w: a PASS without a model digest: name the model that ran", inspection.ErrInvalid)
 	}

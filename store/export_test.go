@@ -22,10 +22,10 @@ type QueueForTest struct {
 func NewQueueForTest(limit int64) *QueueForTest { return &QueueForTest{limit: limit} }
 
 // Add is Keep.
-func (q *QueueForTest) Add(p Picture) { q.q.add(p, q.limit) }
+func (q *QueueForTest) Add(p PendingImage) { q.q.add(p, q.limit) }
 
 // Waiting returns the seqs in the order in which they will be written.
-func (q *QueueForTest) Waiting() []uint64 { return append(seqs(q.q.must), seqs(q.q.other)...) }
+func (q *QueueForTest) Waiting() []uint64 { return append(seqs(q.q.high), seqs(q.q.low)...) }
 
 // Shed returns the seqs that were shed since the last call.
 func (q *QueueForTest) Shed() []uint64 {
@@ -37,7 +37,7 @@ func (q *QueueForTest) Shed() []uint64 {
 // Bytes returns the bytes on the account.
 func (q *QueueForTest) Bytes() int64 { return q.q.bytes }
 
-func seqs(ps []Picture) []uint64 {
+func seqs(ps []PendingImage) []uint64 {
 	var out []uint64
 	for _, p := range ps {
 		out = append(out, p.Key.Seq)
@@ -63,7 +63,7 @@ func (im *Images) ExpireResultsForTest(ctx context.Context) error { return im.ex
 
 // NumberForTest runs a query for one integer.
 func (s *Store) NumberForTest(ctx context.Context, query string) (int64, error) {
-	return s.number(ctx, query)
+	return s.queryInt(ctx, query)
 }
 
 // RegisteredForTest returns nil where the journal alone may confirm a camera's frames.

@@ -14,7 +14,7 @@ const incarnation = "extract(epoch FROM pg_postmaster_start_time())::text || '/'
 
 // serverRow is the state of the shared database as a whole.
 type serverRow struct {
-	generation string // a stretch of the database's life in which it has lost nothing; leases end with it
+	generation string // a period in which the database lost no commit; leases end with it
 	current    bool   // false: the server has another incarnation, and no node has begun a generation for it
 	since      inspection.Instant
 	recalled   inspection.Instant // when a node last found that commits were lost
@@ -58,7 +58,7 @@ func (t *tx) beginGeneration() error {
 	first := t.server.generation == ""
 	t.server.generation, t.server.current = rand.Text(), true
 	t.server.since = t.w.timeline.now()
-	if first { // nobody is waited for
+	if first { // there is no node to wait for
 		t.server.since = 0
 	}
 	if _, err := t.exec("UPDATE server SET generation = ?1, since = ?2, incarnation = "+incarnation, t.server.generation, int64(t.server.since)); err != nil {
@@ -70,7 +70,7 @@ func (t *tx) beginGeneration() error {
 // recallJournals makes all interlocks wait for each node that has not shipped to this generation.
 func (t *tx) recallJournals() error {
 	if t.server.recalled <= t.server.since { // once for a generation
-		if _, err := t.next(); err != nil {
+		if _, err := t.nextRevision(); err != nil {
 			return err
 		}
 		t.revision += restoreGap

@@ -12,8 +12,8 @@ import (
 // Get returns a result with all its evidence, or an error that wraps inspection.ErrNotFound.
 func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
 	var r *row
-	if err := s.answer(ctx, func(ctx context.Context) (err error) {
-		r, err = s.get(ctx, s.asks, id)
+	if err := s.withQueryTimeout(ctx, func(ctx context.Context) (err error) {
+		r, err = s.get(ctx, s.queryPool, id)
 		return err
 	}); err != nil {
 		return inspection.Result{}, fmt.Errorf("store: result %s: %w", id, err)
@@ -21,14 +21,13 @@ func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Res
 	return r.Result, nil
 }
 
-// Lookup returns the recorded result of a frame, or an error that wraps inspection.ErrNotFound. Where only the key is
-// known (a gap, an announcement that came first) the frame has still to be judged: that is ErrNotFound too, and the
-// result beside it holds what was announced and said so far.
+// Lookup returns the recorded result of a frame, or an error that wraps inspection.ErrNotFound. For a stub (a gap, or
+// an announcement before its frame), it returns ErrNotFound together with the evidence so far.
 func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error) {
 	if s.isNew(ctx, key) {
 		return inspection.Result{}, fmt.Errorf("store: frame: %w", s.closed(inspection.ErrNotFound))
 	}
-	r, err := s.get(ctx, s.own, key.ID())
+	r, err := s.get(ctx, s.nodePool, key.ID())
 	switch {
 	case err != nil:
 		return inspection.Result{}, fmt.Errorf("store: frame: %w", err)
@@ -38,10 +37,10 @@ func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection
 	return r.Result, nil
 }
 
-// LastImage returns the XXH128 of the last picture that was recorded of a key's camera, whatever the session; empty
-// where there is none.
+// LastImage returns the XXH128 of the last image that was recorded of a key's camera, whatever the session; empty
+// if there is none.
 func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) error {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT image_xxh128 FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera = ?3 AND image_xxh128 <> '' ORDER BY received DESC, n DESC LIMIT 1",
 			key.Line, key.Station, key.Camera)
 		if err != nil {
@@ -53,7 +52,7 @@ func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 
 		return nil
 	})
 	if err != nil {
-		return "", fmt.Errorf("store: the last picture of camera %s: %w", key.Camera, err)
+		return "", fmt.Errorf("store: the last image of camera %s: %w", key.Camera, err)
 	}
 	return xxh128, nil
 }
@@ -62,9 +61,9 @@ func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (
 	if err := s.w.unavailable(); err != nil {
 		return nil, s.closed(err)
 	}
-	// Many a question is about something that is not there: it ends here, on one prepared look-up.
-	var there int
-	if err := from.exists.QueryRowContext(ctx, id).Scan(&there); err != nil {
+	// Many lookups miss. One prepared statement answers those without a transaction.
+	var existing int
+	if err := from.exists.QueryRowContext(ctx, id).Scan(&existing); err != nil {
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil, inspection.ErrNotFound
 		}
@@ -80,7 +79,7 @@ func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (
 			return inspection.ErrNotFound
 		}
 		found = rs[0]
-		return complete(ctx, q, rs, withPictures)
+		return loadEvidence(ctx, q, rs, withHeatmapPNG)
 	})
 	return found, err
 }

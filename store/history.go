@@ -27,7 +27,8 @@ func (t *tx) beginHistory() error {
 	return err
 }
 
-// changeCursor is a place in the order of changes. Its text is REVISION.HISTORY; the zero value is the beginning, "0".
+// changeCursor is a position in the order of changes. Its text is REVISION.HISTORY; the zero value is the beginning,
+// "0".
 type changeCursor struct {
 	revision uint64
 	history  string
@@ -87,7 +88,7 @@ func lineageAfter(ctx context.Context, q querier, c changeCursor) (lineage, erro
 
 // cursorOf returns the cursor of a revision of this database; for one that is still to come, that of the last.
 func (s *Store) cursorOf(ctx context.Context, revision uint64) (c changeCursor, err error) {
-	err = s.snapshot(ctx, s.asks, func(q querier) error {
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		l, err := readLineage(ctx, q, revision)
 		if err == nil {
 			c = l.cursor(min(revision, l.last))

@@ -34,7 +34,7 @@ func (t *tx) insertHolds(holds ...hold) error {
 	return nil
 }
 
-// readHold returns the last hold of a serial. since is 0 where there is none.
+// readHold returns the last hold of a serial. since is 0 if there is none.
 func readHold(ctx context.Context, q querier, serial string) (since inspection.Instant, reason string, err error) {
 	_, err = readAll(ctx, q, func(rows *sql.Rows) (struct{}, error) { return struct{}{}, rows.Scan(&since, &reason) },
 		"SELECT since, reason FROM holds WHERE serial = ?1 ORDER BY since DESC LIMIT 1", serial)
@@ -87,8 +87,8 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 	return nil
 }
 
-// redeem checks a receipt of the journal, which may be nil.
-func (t *tx) redeem(r *receipt) error {
+// checkReceipt checks a receipt of the journal, which may be nil.
+func (t *tx) checkReceipt(r *receipt) error {
 	if r == nil {
 		return nil
 	}

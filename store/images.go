@@ -21,17 +21,17 @@ import (
 	"github.com/assay-vision/assay/store/bucket"
 )
 
-// ImagesConfig says how image files are written and which stay. The zero value keeps everything until the disk is full.
+// ImagesConfig configures image storage and retention. The zero value keeps everything until the disk is full.
 type ImagesConfig struct {
-	QueueBytes int64         // bytes of pictures that may wait for the disk; 0 means 64 MiB
-	SyncEvery  time.Duration // how long a picture may wait for its group to be synced; 0 means 50 ms
+	QueueBytes int64         // bytes of images that may wait for the disk; 0 means 64 MiB
+	SyncEvery  time.Duration // how long an image may wait for its group to be synced; 0 means 50 ms
 	PassDays   int           // days to keep images of PASS and of simulated frames; 0 means no limit
 	Days       int           // days to keep all other images; 0 means no limit
 	Budget     int64         // bytes that images may take; 0 means no limit
 	MinFree    int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
-	// bytes of a file that is given up when the disk is so full that no image can be; 0 means 8 MiB
+	// Ballast is the size in bytes of the file that is deleted to recover from a full disk. 0 means 8 MiB.
 	Ballast     int64
-	RetainEvery time.Duration // how often retention looks; 0 means a minute
+	RetainEvery time.Duration // how often retention runs; 0 means a minute
 
 	ResultDays int           // days to keep results in a shared database, and so their images at most; 0 means no limit
 	Bucket     bucket.Config // where images of called and undecided parts go too, for Days; zero means nowhere
@@ -73,8 +73,8 @@ func (c ImagesConfig) Validate() error {
 	return nil
 }
 
-// Picture is an image that is to be kept, after its result was recorded with ImagePending.
-type Picture struct {
+// PendingImage is an image that is to be kept, after its result was recorded with ImagePending.
+type PendingImage struct {
 	ID        inspection.ResultID
 	Key       inspection.FrameKey
 	Received  time.Time // wall clock, as in the result
@@ -84,12 +84,11 @@ type Picture struct {
 	Data      *inspection.Buffer
 }
 
-// must reports whether the picture goes before those of good and simulated frames when there is no room for all.
-func (p Picture) must() bool { return p.Verdict != inspection.Pass && !p.Simulated }
+// highPriority reports whether the image displaces PASS and simulated ones when the queue is full.
+func (p PendingImage) highPriority() bool { return p.Verdict != inspection.Pass && !p.Simulated }
 
-// Images keeps frames' bytes as files, exactly as they came, behind the line's back: what Keep takes is written, synced
-// in groups and then marked kept in the result's row, with their SHA-256. A row says kept only of bytes that are on
-// disk under it. It is safe for concurrent use.
+// Images stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
+// kept in their result rows, with their SHA-256. It is safe for concurrent use.
 type Images struct {
 	cfg     ImagesConfig
 	store   *Store
@@ -103,46 +102,45 @@ type Images struct {
 	queue  queue
 	closed bool
 
-	work chan struct{} // one token: there is something in the queue
-	shed chan struct{} // one token: retention should look now
+	work      chan struct{} // one token: there is something in the queue
+	retainNow chan struct{} // one token: run retention now
 
 	retaining chan struct{} // holds a token while Retain runs
 	clock     ageClock      // guarded by retaining
-	room      room
+	space     spaceState
 	growth    growth
 
 	clockInDoubt  atomic.Bool
-	partitionAges atomic.Pointer[partitionAges] // nil until retention has looked
-	bucketCutoff  atomic.Pointer[cutoff]        // the same
+	partitionAges atomic.Pointer[partitionAges] // nil until retention has run
+	bucketCutoff  atomic.Pointer[cutoff]        // nil until retention has run
 
 	bucket      *bucket.Bucket // nil: none
 	bucketFault atomic.Pointer[string]
 
 	serial    atomic.Uint64 // of temporary files
 	keptBytes atomic.Int64  // written and marked since the start
-	budgetEnd atomic.Int64  // the budget is passed when keptBytes is beyond it
+	budgetEnd atomic.Int64  // value of keptBytes at which the budget is exceeded
 
 	stop context.CancelFunc // ends retention and the check of old files
-	done chan struct{}      // closed: no more pictures come
+	done chan struct{}      // closed: no more images come
 	wg   sync.WaitGroup
 }
 
 // tmpDir holds files that are being written, inside the images folder and so on the same file system.
 const tmpDir = "tmp"
 
-// NewImages takes the image files of s's data directory into use. It brings what was pending when the node stopped to
-// kept or lost before it returns, and checks the other files behind the scenes. Close stops it; it must be closed
-// before s.
+// NewImages opens the image files in the data directory of s. It resolves images that were pending at the last stop to
+// kept or lost, and checks the other files in the background. Close it before s.
 func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger, reg prometheus.Registerer) (*Images, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	im := &Images{
 		cfg: cfg.withDefaults(), store: s, log: log, dir: filepath.Join(s.cfg.Dir, imagesDir),
-		work: make(chan struct{}, 1), shed: make(chan struct{}, 1),
+		work: make(chan struct{}, 1), retainNow: make(chan struct{}, 1),
 		retaining: make(chan struct{}, 1), done: make(chan struct{}),
 	}
-	im.budgetEnd.Store(math.MaxInt64) // until retention has looked, which it does first
+	im.budgetEnd.Store(math.MaxInt64) // until the first retention run
 	var err error
 	if cfg.Bucket.URL != "" {
 		if im.bucket, err = bucket.Open(cfg.Bucket); err != nil {
@@ -174,10 +172,9 @@ func NewImages(ctx context.Context, cfg ImagesConfig, s *Store, log *slog.Logger
 	return im, nil
 }
 
-// Keep takes a picture to be written and returns at once. The bytes are lent for the call: Keep takes its own
-// reference. When more wait than the queue may hold, pictures of PASS and simulated frames are shed first, then the new
-// one itself. After Close nothing is taken; such a picture is reconciled at the next start.
-func (im *Images) Keep(p Picture) {
+// Keep queues an image without blocking, and takes its own reference to the bytes. If the queue is full, PASS and
+// simulated images are shed first, then the new one. After Close it does nothing; the next start reconciles the row.
+func (im *Images) Keep(p PendingImage) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	if im.closed {
@@ -224,9 +221,9 @@ func (im *Images) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeek
 	return content, info, err
 }
 
-// kept returns what a result says of its image, with an error unless that is kept.
+// kept returns a result's ImageInfo, with an error unless this node has the file.
 func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
-	r, err := im.store.get(ctx, im.store.asks, id)
+	r, err := im.store.get(ctx, im.store.queryPool, id)
 	if err != nil {
 		return inspection.ImageInfo{}, fmt.Errorf("image of result %s: %w", id, err)
 	}
@@ -239,8 +236,8 @@ func (im *Images) kept(ctx context.Context, id inspection.ResultID) (inspection.
 	return r.Image, nil
 }
 
-// openKept opens an image that was kept when its row was read. Where its file is gone the row is read again, for the
-// image may have been given up meanwhile.
+// openKept opens the file of a kept image. If the file is missing it rereads the row, because retention may have
+// evicted it.
 func (im *Images) openKept(ctx context.Context, id inspection.ResultID, info inspection.ImageInfo) (io.ReadSeekCloser, inspection.ImageInfo, error) {
 	f, err := im.root.Open(info.Ref)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -263,55 +260,56 @@ func (im *Images) openKept(ctx context.Context, id inspection.ResultID, info ins
 	return f, info, nil
 }
 
-// imagePath is where a picture lies below the images folder: by the day of its receipt, UTC.
+// imagePath returns an image's path below the images folder, by UTC day of receipt.
 func imagePath(id inspection.ResultID, received time.Time, format inspection.ImageFormat) string {
 	return path.Join(received.UTC().Format("2006/01/02"), string(id)+"."+format.String())
 }
 
-// queue holds pictures that wait for the disk, those that must be kept apart from the others.
+// queue holds the images that wait to be written, in two priorities.
 type queue struct {
-	must, other []Picture
-	bytes       int64
-	shed        []Picture // without their bytes: no room for them
+	high, low []PendingImage
+	bytes     int64
+	shed      []PendingImage // without their bytes: no space for them
 }
 
-// add takes a picture, and the room for it from those that matter less.
-func (q *queue) add(p Picture, limit int64) {
+// add queues an image, shedding low-priority ones if needed.
+func (q *queue) add(p PendingImage, limit int64) {
 	size := int64(p.Data.Len())
-	room := func() bool { return q.bytes == 0 || q.bytes+size <= limit }
-	for p.must() && !room() && len(q.other) > 0 {
-		q.drop(q.other[0])
-		q.other = q.other[1:]
+	space := func() bool { return q.bytes == 0 || q.bytes+size <= limit }
+	for p.highPriority() && !space() && len(q.low) > 0 {
+		q.drop(q.low[0])
+		q.low = q.low[1:]
 	}
-	if !room() {
+	if !space() {
 		p.Data = nil
 		q.shed = append(q.shed, p)
 		return
 	}
 	p.Data = p.Data.Ref()
 	q.bytes += size
-	if p.must() {
-		q.must = append(q.must, p)
+	if p.highPriority() {
+		q.high = append(q.high, p)
 	} else {
-		q.other = append(q.other, p)
+		q.low = append(q.low, p)
 	}
 }
 
-func (q *queue) drop(p Picture) {
+func (q *queue) drop(p PendingImage) {
 	q.bytes -= int64(p.Data.Len())
 	p.Data.Release()
 	p.Data = nil
 	q.shed = append(q.shed, p)
 }
 
-// take hands out the next picture, which stays on the account until it is settled, and what was shed.
-func (q *queue) take() (p Picture, ok bool, shed []Picture) {
+// take returns the next image and those shed since the last call. The caller subtracts the image from bytes after
+// writing it.
+func (q *queue) take() (p PendingImage, ok bool, shed []PendingImage) {
 	shed, q.shed = q.shed, nil
-	for _, from := range []*[]Picture{&q.must, &q.other} {
+	for _, from := range []*[]PendingImage{&q.high, &q.low} {
 		if len(*from) > 0 {
 			p, *from = (*from)[0], (*from)[1:]
 			return p, true, shed
 		}
 	}
-	return Picture{}, false, shed
+	return PendingImage{}, false, shed
 }

@@ -10,23 +10,20 @@ import (
 
 const (
 	oneDay = 24 * time.Hour
-	// checkpointEvery is how often the store's time is recorded, and so how much longer than its days an image may
-	// stay.
+	// checkpointEvery is how often the age clock is saved. An image may outlive its retention by that much.
 	checkpointEvery = time.Hour
-	// longestStop is the longest time between two runs that is believed: a long weekend. A longer one cannot be told
-	// from a clock that is ahead, and counts as none.
+	// longestStop is the longest downtime that counts towards age: a long weekend. A longer one is indistinguishable
+	// from a wrong clock and counts as zero.
 	longestStop = 4 * oneDay
-	// doubtfulStep is the step of the wall clock that puts it in doubt, for doubtFor: time for NTP or a person to set
-	// it.
+	// A wall clock step above doubtfulStep suspends deletion for doubtFor, so that NTP or an admin can correct it.
 	doubtfulStep = oneDay
 	doubtFor     = time.Hour
 	// firstYear is before any release of this program. A clock that shows an earlier year was never set.
 	firstYear = 2025
 )
 
-// ageClock is the store's own time: the monotonic clock while a node runs, and believable stops. A deleted image does
-// not come back, so it must be old by this clock and by the wall clock. The zero value has not been read from the
-// database.
+// ageClock measures the store's time: monotonic uptime plus plausible downtime. Deletion is irreversible, so an image
+// must be old by both this clock and the wall clock. The zero value is not loaded yet.
 type ageClock struct {
 	loaded         bool
 	offset         time.Duration // the store's time minus ImagesConfig.Monotonic
@@ -62,7 +59,7 @@ func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
 	c, monotonic, node := &im.clock, im.cfg.Monotonic(), im.store.cfg.holder()
 	if !c.loaded {
 		var elapsed int64
-		err := im.store.snapshot(ctx, im.store.own, func(q querier) error {
+		err := im.store.snapshot(ctx, im.store.nodePool, func(q querier) error {
 			rows, err := q.QueryContext(ctx, "SELECT elapsed, wall FROM age_checkpoints WHERE node = ?1 ORDER BY elapsed DESC LIMIT 1", node)
 			if err != nil {
 				return err
@@ -106,9 +103,9 @@ func (im *Images) Warnings() (warnings []string) {
 	return warnings
 }
 
-// cutoff says what has some age by both clocks. Nothing is before the zero value.
+// cutoff is an age limit by both clocks. The zero value selects nothing.
 type cutoff struct {
-	revision int64 // the last one that is so old by the store's time
+	revision int64 // the last one that is old enough by the store's time
 	wall     int64 // microseconds
 }
 
@@ -121,7 +118,7 @@ func (im *Images) cutoff(ctx context.Context, now time.Time, days int) (c cutoff
 	}
 	age := time.Duration(days) * oneDay
 	c.wall = now.Add(-age).UnixMicro()
-	c.revision, err = im.store.number(ctx, "SELECT revision FROM age_checkpoints WHERE node = ?1 AND elapsed <= ?2 ORDER BY elapsed DESC LIMIT 1",
+	c.revision, err = im.store.queryInt(ctx, "SELECT revision FROM age_checkpoints WHERE node = ?1 AND elapsed <= ?2 ORDER BY elapsed DESC LIMIT 1",
 		im.store.cfg.holder(), (im.clock.elapsed - age).Microseconds())
 	return c, err
 }
@@ -146,7 +143,7 @@ const expired = `image_state = 'kept' AND shed_rank = ?1 AND received < ?2
 	AND n <= (SELECT c.revision FROM age_checkpoints c WHERE c.node = ?5 AND c.elapsed <= ?3 ORDER BY c.elapsed DESC LIMIT 1)
 	ORDER BY n LIMIT ?4`
 
-// expire gives up the images that are older than their days.
+// expire evicts the images that are older than their retention period.
 func (im *Images) expire(ctx context.Context, now time.Time) error {
 	if im.cfg.PassDays == 0 && im.cfg.Days == 0 && !im.store.cfg.shared() {
 		return nil
@@ -173,7 +170,7 @@ func (im *Images) expire(ctx context.Context, now time.Time) error {
 			if len(rows) == 0 {
 				break
 			}
-			if err := im.giveUp(ctx, rows, "age"); err != nil {
+			if err := im.evict(ctx, rows, "age"); err != nil {
 				return err
 			}
 		}

@@ -40,7 +40,7 @@ func readObjects(ctx context.Context, q querier, terms string, args ...any) ([]o
 }
 
 func (s *Store) objects(ctx context.Context, terms string, args ...any) (objects []object, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) error {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		objects, err = readObjects(ctx, q, terms, args...)
 		return err
 	})
@@ -99,7 +99,7 @@ func (im *Images) queueUploads(ctx context.Context) (more bool, err error) {
 	}
 	var after uint64
 	var parts []*partRow
-	err = s.snapshot(ctx, s.own, func(q querier) error {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT revision FROM bucket_cursor WHERE one = 1")
 		if err != nil {
 			return err
@@ -152,7 +152,7 @@ func (im *Images) upload(ctx context.Context) (more bool, err error) {
 }
 
 func (im *Images) uploadOne(ctx context.Context, o object) error {
-	r, err := im.store.get(ctx, im.store.own, o.id)
+	r, err := im.store.get(ctx, im.store.nodePool, o.id)
 	if err != nil || r.Image.State != inspection.ImageKept {
 		return err
 	}
@@ -174,7 +174,7 @@ func (im *Images) uploadOne(ctx context.Context, o object) error {
 	})
 }
 
-// deleteObjects deletes the next objects that retention has given up. Any node does so: the holder may be gone.
+// deleteObjects deletes the next batch of expired objects. Any node may do so, because the uploader may be gone.
 func (im *Images) deleteObjects(ctx context.Context) (more bool, err error) {
 	s := im.store
 	var before cutoff

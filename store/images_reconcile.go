@@ -14,11 +14,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// reconcileBatch is how many rows or files are looked at between two looks at the context.
+// reconcileBatch is how many rows or files are checked at a time.
 const reconcileBatch = 500
 
-// reconcilePending ends what the last run left open: unfinished files go, and a pending image is kept, with its
-// SHA-256, when all its bytes are there and lost when not. Nothing is recorded while it runs.
+// reconcilePending is crash recovery. It removes temporary files, and marks each pending image as kept if its file is
+// intact and as lost otherwise. No frames are recorded while it runs.
 func (im *Images) reconcilePending(ctx context.Context) error {
 	if err := im.root.RemoveAll(tmpDir); err != nil {
 		return fmt.Errorf("remove unfinished files: %w", err)
@@ -38,7 +38,7 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 		marks := make([]mark, len(rows))
 		for i, r := range rows {
 			marks[i] = mark{id: r.id, from: inspection.ImagePending, to: inspection.ImageLost}
-			switch sha256, err := im.whole(r); {
+			switch sha256, err := im.verifyFile(r); {
 			case err != nil:
 				return fmt.Errorf("read image of result %s: %w", r.id, err)
 			case sha256 != "":
@@ -58,9 +58,9 @@ func (im *Images) reconcilePending(ctx context.Context) error {
 	return nil
 }
 
-// whole returns the SHA-256 of an image's file that holds its bytes, and syncs it: the last run may not have come to
-// it. Empty: there is no such file, or it holds something else.
-func (im *Images) whole(r imageRow) (string, error) {
+// verifyFile checks and syncs an image's file and returns its SHA-256. It returns "" if the file is missing or has
+// other content.
+func (im *Images) verifyFile(r imageRow) (string, error) {
 	f, err := im.root.Open(r.ref)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -77,12 +77,11 @@ func (im *Images) whole(r imageRow) (string, error) {
 	if err := f.Sync(); err != nil {
 		return "", err
 	}
-	return sums.sha256(), im.makeDay(path.Dir(r.ref))
+	return sums.sha256(), im.makeDayDir(path.Dir(r.ref))
 }
 
-// checkFiles holds rows and files against each other, once after the start and behind the line's back: an image that is
-// called kept and has no file of its size is lost, a file that no row calls kept goes. Kept images are not read and
-// digested again here.
+// checkFiles compares rows and files once after the start, in the background. A kept image without a file of the right
+// size is marked lost, and orphan files are removed. It does not verify checksums.
 func (im *Images) checkFiles(ctx context.Context, started time.Time) {
 	lost, err := im.checkKept(ctx)
 	removed := 0
@@ -130,7 +129,7 @@ func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
 	return lost, nil
 }
 
-// checkOrphans removes files from before the start of this run that no row calls kept or pending.
+// checkOrphans removes files older than this start whose row is neither kept nor pending.
 func (im *Images) checkOrphans(ctx context.Context, started time.Time) (removed int, err error) {
 	var batch []string
 	flush := func() error {

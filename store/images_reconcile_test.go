@@ -21,7 +21,7 @@ func TestImagesReconcileAtStart(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond})
-	var pictures []store.Picture
+	var pictures []store.PendingImage
 	for seq := uint64(1); seq <= 3; seq++ { // kept: 1 stays, 2 loses its file, 3 is cut short
 		p := withImage(t, s, seq, inspection.Fail, 1000, nil)
 		im.Keep(p)
@@ -109,7 +109,7 @@ func TestImagesOfAFrameAnnouncedTheDayBefore(t *testing.T) {
 	s := open(t, dir)
 	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond})
 	midnight := time.Date(2026, 11, 23, 0, 0, 0, 0, time.UTC)
-	announced := func(seq uint64) store.Picture {
+	announced := func(seq uint64) store.PendingImage {
 		early := inspection.Entry{
 			Key: storetest.Key(seq), Received: midnight.Add(-time.Second),
 			Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, Reason: inspection.ReasonDeadline},

@@ -10,30 +10,30 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// shedBatch is how many images are given up in one transaction.
+// shedBatch is how many images are evicted in one transaction.
 const shedBatch = 200
 
-// Ranks of what is shed, as the database computes them: lower goes first.
+// Eviction ranks, as the database computes them. The lowest is evicted first.
 const (
 	rankPass       = 0 // PASS and simulated
 	rankReviewed   = 1
 	rankUnreviewed = 2
 )
 
-// retain is the goroutine that gives images up by age and for room.
+// retain is the goroutine that evicts images by age and for space.
 func (im *Images) retain(ctx context.Context) {
 	tick := time.NewTicker(im.cfg.RetainEvery)
 	defer tick.Stop()
 	for {
 		if err := im.Retain(ctx); err != nil && ctx.Err() == nil {
-			im.log.Error("retention of images failed: it is tried again", "error", err, "again_in", im.cfg.RetainEvery)
+			im.log.Error("retention of images failed; retrying", "error", err, "again_in", im.cfg.RetainEvery)
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-im.shed:
-			// A full disk asks for every picture, a used budget for every group: once a second is enough.
+		case <-im.retainNow:
+			// A full disk triggers retention for every image. Once a second is enough.
 			select {
 			case <-ctx.Done():
 				return
@@ -43,19 +43,19 @@ func (im *Images) retain(ctx context.Context) {
 	}
 }
 
-// Retain gives up what is older than its days, then what takes more room than the budget or leaves less free than
-// MinFree, the ballast and the pictures that had no room need: PASS and simulated images first, then reviewed ones,
-// last what nobody has reviewed, the oldest first in each. It runs by itself; calling it is for tests and operators.
+// Retain evicts expired images, then further ones until Budget is met and there is space for MinFree, the ballast and
+// recently refused images. The order is PASS and simulated, then reviewed, then unreviewed images, oldest first in
+// each. It also runs periodically.
 func (im *Images) Retain(ctx context.Context) error {
-	select { // two at once would both see the same room missing, and give up twice as much
+	select { // concurrent runs would evict twice as much
 	case im.retaining <- struct{}{}:
 		defer func() { <-im.retaining }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	now := im.store.cfg.Now()
-	expireErr := im.expire(ctx, now) // fails on a full disk, where room is needed most
-	if err := im.makeRoom(ctx); err != nil {
+	expireErr := im.expire(ctx, now) // fails on a full disk, where space is needed most
+	if err := im.freeSpace(ctx); err != nil {
 		return errors.Join(expireErr, err)
 	}
 	im.restoreBallast()
@@ -63,17 +63,17 @@ func (im *Images) Retain(ctx context.Context) error {
 	return expireErr
 }
 
-// makeRoom gives images up until the budget and the free space are met, or nothing is left to give.
-func (im *Images) makeRoom(ctx context.Context) error {
-	wanted := im.room.wanted(im.cfg.QueueBytes)
+// freeSpace evicts images until the budget and the free space are met, or none are left.
+func (im *Images) freeSpace(ctx context.Context) error {
+	wanted := im.space.wanted(im.cfg.QueueBytes)
 	for {
-		over, cause, err := im.over(ctx, wanted)
+		over, cause, err := im.bytesToFree(ctx, wanted)
 		if err != nil || over <= 0 {
 			return err
 		}
 		rows, err := im.store.readImages(ctx, fmt.Sprintf("image_state = 'kept' ORDER BY shed_rank, n LIMIT %d", shedBatch))
 		if err != nil {
-			return fmt.Errorf("find images to give up: %w", err)
+			return fmt.Errorf("find images to evict: %w", err)
 		}
 		if len(rows) == 0 {
 			return nil
@@ -82,17 +82,17 @@ func (im *Images) makeRoom(ctx context.Context) error {
 		for sum := int64(0); enough < len(rows) && sum < over; enough++ {
 			sum += rows[enough].size
 		}
-		if err := im.giveUp(ctx, rows[:enough], cause); err != nil {
+		if err := im.evict(ctx, rows[:enough], cause); err != nil {
 			return err
 		}
 	}
 }
 
-// over returns how many bytes must go, and why. Beyond its reserve the disk must have room for the pictures that had
-// none since the last look: where it is down to the reserve, no new one would ever fit.
-func (im *Images) over(ctx context.Context, wanted int64) (int64, string, error) {
+// bytesToFree returns how many bytes to evict, and the cause. It adds wanted to the reserve; otherwise no new image
+// would ever fit on a disk that is at its reserve.
+func (im *Images) bytesToFree(ctx context.Context, wanted int64) (int64, string, error) {
 	if im.cfg.Budget > 0 {
-		// what is marked from here on counts twice at most: a look too many, never one too few
+		// Images marked from here on may count twice. That only triggers retention early.
 		before := im.keptBytes.Load()
 		sums, err := im.store.sums(ctx)
 		if err != nil {
@@ -115,18 +115,17 @@ func (im *Images) over(ctx context.Context, wanted int64) (int64, string, error)
 	return 0, "", nil
 }
 
-// giveUp marks images shed and then removes their files: a crash in between leaves a file too many, never a row that
-// says kept of bytes that are gone. A file that cannot be removed is an error after all others are: who wants room must
-// not go on giving images up for none.
-func (im *Images) giveUp(ctx context.Context, rows []imageRow, cause string) error {
+// evict marks images as shed and then removes their files, so a crash can leave an orphan file but no wrong row. It
+// returns an error if any file cannot be removed, so that the caller stops evicting without gaining space.
+func (im *Images) evict(ctx context.Context, rows []imageRow, cause string) error {
 	marks := make([]mark, len(rows))
 	for i, r := range rows {
 		marks[i] = mark{id: r.id, from: inspection.ImageKept, to: inspection.ImageShed}
 	}
 	if err := im.mark(ctx, marks); err != nil {
-		return fmt.Errorf("give images up for %s: %w", cause, err)
+		return fmt.Errorf("evict images for %s: %w", cause, err)
 	}
-	im.m.given.WithLabelValues(inspection.ImageShed.String(), cause).Add(float64(len(rows)))
+	im.m.discarded.WithLabelValues(inspection.ImageShed.String(), cause).Add(float64(len(rows)))
 	var left int
 	var first error
 	for _, r := range rows {
@@ -137,7 +136,7 @@ func (im *Images) giveUp(ctx context.Context, rows []imageRow, cause string) err
 		}
 	}
 	if left > 0 {
-		return fmt.Errorf("%d files of images that were given up for %s are left until the next start, see to the images folder: %w", left, cause, first)
+		return fmt.Errorf("%d files of images that were evicted for %s are left until the next start, check the images folder: %w", left, cause, first)
 	}
 	return nil
 }

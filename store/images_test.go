@@ -36,7 +36,7 @@ func openImages(t *testing.T, s *store.Store, cfg store.ImagesConfig) *store.Ima
 	return im
 }
 
-// picture returns size random bytes, the same for the same seq.
+// image returns size random bytes, the same for the same seq.
 func picture(seq uint64, size int) []byte {
 	b := make([]byte, size)
 	r := rand.New(rand.NewPCG(seq, 1))
@@ -46,9 +46,9 @@ func picture(seq uint64, size int) []byte {
 	return b
 }
 
-// withImage commits a frame with a pending image and returns the picture to keep. The buffer's bytes come in two
+// withImage commits a frame with a pending image and returns the image to keep. The buffer's bytes come in two
 // pieces.
-func withImage(t *testing.T, s *store.Store, seq uint64, v inspection.Verdict, size int, change func(e *inspection.Entry)) store.Picture {
+func withImage(t *testing.T, s *store.Store, seq uint64, v inspection.Verdict, size int, change func(e *inspection.Entry)) store.PendingImage {
 	t.Helper()
 	data := picture(seq, size)
 	e := storetest.Entry(seq, v)
@@ -59,7 +59,7 @@ func withImage(t *testing.T, s *store.Store, seq uint64, v inspection.Verdict, s
 	if err := s.Commit(t.Context(), []inspection.Entry{e}); err != nil {
 		t.Fatalf("commit: %v", err)
 	}
-	return store.Picture{
+	return store.PendingImage{
 		ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: v, Simulated: e.Frame.Simulated, Info: e.Image,
 		Data: inspection.NewBuffer(nil, data),
 	}
@@ -176,7 +176,7 @@ func TestImagesWrongBytesAreLost(t *testing.T) {
 
 func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 	s := open(t, t.TempDir())
-	var pictures []store.Picture
+	var pictures []store.PendingImage
 	for seq := uint64(1); seq <= 4; seq++ {
 		pictures = append(pictures, withImage(t, s, seq, inspection.Pass, 1000, nil))
 	}

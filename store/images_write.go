@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	groupFiles  = 64          // files that are open at the same time, waiting for their sync
-	marksOnHold = 100_000     // marks that wait for the database; what is beyond is reconciled at the next start
-	groupTry    = time.Second // how often marks that failed are tried again
+	groupFiles      = 64          // files that are open at the same time, waiting for their sync
+	maxPendingMarks = 100_000     // further state changes are left to the reconciliation at the next start
+	markRetryEvery  = time.Second // how often marks that failed are tried again
 )
 
-// Why an image was not kept, as the metric says it.
+// Values of the metric label for why an image was not kept.
 const (
 	causeQueue   = "queue_full"
 	causeMinFree = "min_free"
@@ -40,18 +40,18 @@ type mark struct {
 	xxh128   string // of the file; needed to take the image over from another node
 }
 
-// written is a file that waits for its sync.
-type written struct {
-	picture Picture
-	file    *os.File
-	tmp     string
-	size    int64
-	sha256  string
+// unsyncedFile is a file that waits for its sync.
+type unsyncedFile struct {
+	image  PendingImage
+	file   *os.File
+	tmp    string
+	size   int64
+	sha256 string
 }
 
-// write is the goroutine that writes: files as they come, syncs and marks in groups.
+// write is the writer goroutine. It writes files as they arrive, and syncs and marks them in groups.
 func (im *Images) write() {
-	g := group{im: im}
+	g := writeGroup{im: im}
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
 	for {
@@ -74,22 +74,22 @@ func (im *Images) write() {
 		case len(g.files) > 0 || len(g.fresh) > 0:
 			timer.Reset(max(0, im.cfg.SyncEvery-time.Since(g.began)))
 		case len(g.marks) > 0:
-			timer.Reset(groupTry)
+			timer.Reset(markRetryEvery)
 		}
 	}
 }
 
-// group is what is written and marked together.
-type group struct {
+// writeGroup is what is written and marked together.
+type writeGroup struct {
 	im    *Images
-	files []written
+	files []unsyncedFile
 	began time.Time // when its first file was written
 	fresh []mark    // of this group
 	marks []mark    // all that wait for the database, the fresh ones after finish
 }
 
-// next writes one queued picture, and false when none is left.
-func (g *group) next() bool {
+// next writes one queued image. It returns false if the queue is empty.
+func (g *writeGroup) next() bool {
 	im := g.im
 	im.mu.Lock()
 	p, ok, shed := im.queue.take()
@@ -98,7 +98,7 @@ func (g *group) next() bool {
 		g.began = time.Now()
 	}
 	for _, s := range shed {
-		g.give(s, inspection.ImageShed, causeQueue)
+		g.discard(s, inspection.ImageShed, causeQueue)
 	}
 	if !ok {
 		return false
@@ -112,52 +112,51 @@ func (g *group) next() bool {
 	return true
 }
 
-// give up: the picture is not kept.
-func (g *group) give(p Picture, to inspection.ImageState, cause string) {
-	g.im.m.given.WithLabelValues(to.String(), cause).Inc()
+// discard records that an image is not kept.
+func (g *writeGroup) discard(p PendingImage, to inspection.ImageState, cause string) {
+	g.im.m.discarded.WithLabelValues(to.String(), cause).Inc()
 	g.fresh = append(g.fresh, mark{id: p.ID, from: inspection.ImagePending, to: to})
 }
 
-// put writes a picture's bytes into a temporary file.
-func (g *group) put(p Picture) {
+// put writes an image's bytes into a temporary file.
+func (g *writeGroup) put(p PendingImage) {
 	im := g.im
 	free, err := diskFree(im.dir)
 	if err != nil {
-		free = math.MaxInt64 // then the disk itself says
+		free = math.MaxInt64 // try the write anyway
 	}
-	if cause := im.noRoom(free, p.Info.Size); cause != "" {
+	if cause := im.noSpaceCause(free, p.Info.Size); cause != "" {
 		g.refuse(p, cause, false)
 		return
 	}
 	w, err := im.writeFile(p)
 	switch {
 	case errors.Is(err, errDigest):
-		im.log.Error("an image is not what its result says", "result", p.ID, "frame", p.Key.String(), "error", err)
-		g.give(p, inspection.ImageLost, causeDigest)
+		im.log.Error("an image does not match its recorded size or checksum", "result", p.ID, "frame", p.Key.String(), "error", err)
+		g.discard(p, inspection.ImageLost, causeDigest)
 	case err != nil:
 		g.failed(p, err)
 	default:
-		w.picture.Data = nil
+		w.image.Data = nil
 		g.files = append(g.files, w)
 	}
 }
 
-// failed settles a picture that the disk did not take.
-func (g *group) failed(p Picture, err error) {
+// failed handles a write error.
+func (g *writeGroup) failed(p PendingImage, err error) {
 	if errors.Is(classify(err), inspection.ErrDiskFull) && !errors.Is(err, fs.ErrPermission) {
 		g.refuse(p, causeDisk, true)
 		return
 	}
 	g.im.log.Error("an image could not be written", "result", p.ID, "error", err)
-	g.give(p, inspection.ImageLost, causeFault)
+	g.discard(p, inspection.ImageLost, causeFault)
 }
 
 var errDigest = errors.New("size or XXH128 differ")
 
-// writeFile writes a picture, holds it against what its result says and computes its SHA-256. The caller owns the open
-// file.
-func (im *Images) writeFile(p Picture) (_ written, err error) {
-	w := written{picture: p, tmp: path.Join(tmpDir, fmt.Sprintf("%s.%d", p.ID, im.serial.Add(1)))}
+// writeFile writes an image, verifies its size and XXH128, and computes its SHA-256. The caller owns the open file.
+func (im *Images) writeFile(p PendingImage) (_ unsyncedFile, err error) {
+	w := unsyncedFile{image: p, tmp: path.Join(tmpDir, fmt.Sprintf("%s.%d", p.ID, im.serial.Add(1)))}
 	w.file, err = im.root.OpenFile(w.tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
 		return w, err
@@ -169,7 +168,7 @@ func (im *Images) writeFile(p Picture) (_ written, err error) {
 		}
 	}()
 	sums := newChecksums()
-	for part := range slices.Chunk(p.Data.Bytes(), 256<<10) { // that is still in the cache when it is written
+	for part := range slices.Chunk(p.Data.Bytes(), 256<<10) { // a chunk stays in the CPU cache
 		_, _ = sums.Write(part) // never fails
 		n, err := w.file.Write(part)
 		w.size += int64(n)
@@ -184,21 +183,21 @@ func (im *Images) writeFile(p Picture) (_ written, err error) {
 	return w, nil
 }
 
-// finish syncs the group's files, gives them their names, and marks what became of every picture.
-func (g *group) finish() {
+// finish syncs and renames the group's files, and records the new state of each image.
+func (g *writeGroup) finish() {
 	dirs := map[string][]mark{}
 	for _, w := range g.files {
-		ref := imagePath(w.picture.ID, w.picture.Received, w.picture.Info.Format)
-		if err := g.im.place(w, ref); err != nil {
+		ref := imagePath(w.image.ID, w.image.Received, w.image.Info.Format)
+		if err := g.im.syncAndRename(w, ref); err != nil {
 			_ = g.im.root.Remove(w.tmp)
-			g.failed(w.picture, err)
+			g.failed(w.image, err)
 			continue
 		}
-		if g.im.room.keep() {
+		if g.im.space.keep() {
 			g.im.log.Info("images are kept again")
 		}
 		dir := path.Dir(ref)
-		dirs[dir] = append(dirs[dir], mark{id: w.picture.ID, from: inspection.ImagePending, to: inspection.ImageKept, ref: ref, size: w.size, sha256: w.sha256, xxh128: w.picture.Info.XXH128})
+		dirs[dir] = append(dirs[dir], mark{id: w.image.ID, from: inspection.ImagePending, to: inspection.ImageKept, ref: ref, size: w.size, sha256: w.sha256, xxh128: w.image.Info.XXH128})
 	}
 	for dir, marks := range dirs {
 		if err := syncDir(filepath.Join(g.im.dir, dir)); err != nil {
@@ -209,9 +208,9 @@ func (g *group) finish() {
 		g.fresh = append(g.fresh, marks...)
 	}
 	g.files = g.files[:0]
-	if room := marksOnHold - len(g.marks); len(g.fresh) > room {
-		g.im.log.Error("marks of images are dropped: the rows stay pending until the next start", "images", len(g.fresh)-room)
-		g.fresh = g.fresh[:room]
+	if space := maxPendingMarks - len(g.marks); len(g.fresh) > space {
+		g.im.log.Error("image state changes are dropped: the rows stay pending until the next start", "images", len(g.fresh)-space)
+		g.fresh = g.fresh[:space]
 	}
 	g.marks, g.fresh = append(g.marks, g.fresh...), g.fresh[:0]
 	if len(g.marks) == 0 {
@@ -233,12 +232,12 @@ func (g *group) finish() {
 	}
 	g.marks = g.marks[:0]
 	if g.im.keptBytes.Load() > g.im.budgetEnd.Load() {
-		g.im.lookNow()
+		g.im.triggerRetention()
 	}
 }
 
-// place makes a written file durable under its name. The file is closed in any case.
-func (im *Images) place(w written, ref string) error {
+// syncAndRename makes a written file durable under its name. The file is closed in any case.
+func (im *Images) syncAndRename(w unsyncedFile, ref string) error {
 	err := w.file.Sync()
 	if cerr := w.file.Close(); err == nil {
 		err = cerr
@@ -248,7 +247,7 @@ func (im *Images) place(w written, ref string) error {
 	}
 	err = im.root.Rename(w.tmp, ref)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err := im.makeDay(path.Dir(ref)); err != nil {
+		if err := im.makeDayDir(path.Dir(ref)); err != nil {
 			return err
 		}
 		err = im.root.Rename(w.tmp, ref)
@@ -256,8 +255,8 @@ func (im *Images) place(w written, ref string) error {
 	return err
 }
 
-// makeDay makes the folder of a day and syncs what it hangs on.
-func (im *Images) makeDay(day string) error {
+// makeDayDir creates the folder of a day and syncs its ancestors.
+func (im *Images) makeDayDir(day string) error {
 	if err := im.root.MkdirAll(day, 0o750); err != nil {
 		return err
 	}
@@ -271,10 +270,10 @@ func (im *Images) makeDay(day string) error {
 	}
 }
 
-// lookNow asks retention to look before its time.
-func (im *Images) lookNow() {
+// triggerRetention requests a retention run without waiting for it.
+func (im *Images) triggerRetention() {
 	select {
-	case im.shed <- struct{}{}:
+	case im.retainNow <- struct{}{}:
 	default:
 	}
 }

@@ -90,7 +90,7 @@ func awaitedImports(ctx context.Context, q querier) ([]string, error) {
 // AwaitedImports names the directories whose import was interrupted, and the nodes that were in a cluster with an
 // imported one and have not been imported. Any of them may have a FAIL of an imported part.
 func (s *Store) AwaitedImports(ctx context.Context) ([]string, error) {
-	return awaitedImports(ctx, s.own.db)
+	return awaitedImports(ctx, s.nodePool.db)
 }
 
 // WaiveImport lets imported parts pass without one of AwaitedImports. ErrNotFound for a name that was never awaited.
@@ -153,7 +153,7 @@ func (im *importer) recipe(t *tx, r *RecipeRevision) error {
 	return t.insertRecipe(*r)
 }
 
-// jobOrders continues each station's orders where the source knows the one in force here. So none undoes a newer one.
+// jobOrders continues each station's orders where the source knows the one in effect here. So none undoes a newer one.
 func (im *importer) jobOrders(ctx context.Context) error {
 	all, err := im.src.JobOrders(ctx, math.MaxInt32)
 	if err != nil {
@@ -287,7 +287,8 @@ func (im *importer) copyImage(r *row) (mark, error) {
 		return mark{id: r.ID, to: inspection.ImageLost}, nil
 	}
 	to := filepath.Join(im.s.cfg.Dir, imagesDir, ref)
-	if there, _ := os.ReadFile(to); !bytes.Equal(there, data) { // it is there when a node imports its own directory
+	// it is there when a node imports its own directory
+	if existing, _ := os.ReadFile(to); !bytes.Equal(existing, data) {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o750), os.WriteFile(to, data, 0o640)); err != nil {
 			return mark{}, err
 		}

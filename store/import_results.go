@@ -38,8 +38,8 @@ func (im *importer) frame(t *tx, theirs *row) (*row, error) {
 		}
 		r.Image.State, r.Image.XXH128 = it.Image.State, it.Image.XXH128
 	}
-	if came, known := theirs.Image.XXH128, r.Image.XXH128; came != "" && known != "" && came != known {
-		if err := t.conflict(r, came, inspection.Judgement{At: theirs.Received}); err != nil {
+	if incoming, known := theirs.Image.XXH128, r.Image.XXH128; incoming != "" && known != "" && incoming != known {
+		if err := t.conflict(r, incoming, inspection.Judgement{At: theirs.Received}); err != nil {
 			return nil, err
 		}
 	}
@@ -83,7 +83,7 @@ func (im *importer) evidence(t *tx, r, theirs *row, first bool) (err error) {
 	if len(r.Dispositions) == dispositions && (asInserted || len(r.Judgements) == judgements) {
 		return nil
 	}
-	return t.refold(r)
+	return t.updateEffective(r)
 }
 
 // revision returns the number that a recipe's revision has here; -1 where the source did not have that recipe.
@@ -94,38 +94,38 @@ func (im *importer) revision(name string, revision int) int {
 	return -1
 }
 
-// judgement adds a judgement unless the result has it, and returns its place.
+// judgement adds a judgement unless the result has it, and returns its index.
 func (im *importer) judgement(t *tx, r *row, j inspection.Judgement) (int, error) {
 	j.Recipe.Revision = im.revision(j.Recipe.Name, j.Recipe.Revision)
 	encoded, err := encodeJudgement(j)
 	if err != nil {
 		return 0, err
 	}
-	for place, known := range r.Judgements {
+	for index, known := range r.Judgements {
 		if known.Recipe.Revision = j.Recipe.Revision; encoded.same(known) { // each database numbered the recipe itself
-			return place, nil
+			return index, nil
 		}
 	}
-	place := len(r.Judgements)
+	index := len(r.Judgements)
 	r.Judgements = append(r.Judgements, j)
-	return place, t.insertJudgement(r.n, place, r.Received.UnixMicro(), encoded)
+	return index, t.insertJudgement(r.n, index, r.Received.UnixMicro(), encoded)
 }
 
 // mergeDispositions appends those of another database. No order is known between decisions in two databases, so one
 // that would soften what its author never saw is withdrawn.
 func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places []int) error {
 	own, seen := len(r.Dispositions), map[string]string{} // from their ids to those here
-	unseen := inspection.Standing(r.Dispositions)
+	unseen := inspection.ActiveDispositions(r.Dispositions)
 	for _, d := range theirs {
 		if (d.Kind == inspection.RealDefect || d.Kind == inspection.FalseCall) && d.Judgement >= 0 && d.Judgement < len(places) {
 			d.Judgement = places[d.Judgement]
 		}
 		id := d.ID
 		d.Of = seen[d.Of]
-		err := t.dispose(r, d)
+		err := t.insertDisposition(r, d)
 		if errors.Is(err, inspection.ErrExists) { // two decisions have one id
 			d.ID = fmt.Sprintf("%.30s-%d", id, d.At.UnixMicro())
-			err = t.dispose(r, d)
+			err = t.insertDisposition(r, d)
 		}
 		if err != nil {
 			return err
@@ -133,7 +133,7 @@ func (t *tx) mergeDispositions(r *row, theirs []inspection.Disposition, places [
 		seen[id] = d.ID
 		unseen = slices.DeleteFunc(unseen, func(o inspection.Disposition) bool { return o.ID == d.ID })
 	}
-	for _, d := range inspection.Standing(r.Dispositions[own:]) {
+	for _, d := range inspection.ActiveDispositions(r.Dispositions[own:]) {
 		i := slices.IndexFunc(unseen, d.Softens)
 		if i < 0 {
 			continue
@@ -150,7 +150,7 @@ func (t *tx) withdrawBlind(r *row, blind []inspection.Disposition) error {
 	bad := slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
 		return j.Verdict != inspection.Pass && j.Reason != inspection.ReasonSourceGap
 	})
-	for _, d := range inspection.Standing(r.Dispositions) {
+	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
 		if bad && d.Kind == inspection.JudgedGood && slices.Contains(blind, d) {
 			if err := t.withdrawImported(r, d, "the image"); err != nil {
 				return err
@@ -161,8 +161,8 @@ func (t *tx) withdrawBlind(r *row, blind []inspection.Disposition) error {
 }
 
 func (t *tx) withdrawImported(r *row, d inspection.Disposition, unseen string) error {
-	return t.dispose(r, inspection.Disposition{
-		ID: fmt.Sprint("import-", len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: automatic, At: d.At,
+	return t.insertDisposition(r, inspection.Disposition{
+		ID: fmt.Sprint("import-", len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Operator: systemOperator, At: d.At,
 		Comment: "decided in another database without knowledge of " + unseen,
 	})
 }

@@ -57,7 +57,7 @@ func (im *importer) knownRun(t *tx, run *sourceRun, ours []*row) (*partRow, erro
 		case err != nil:
 		case p.Serial == serial || serial == "":
 		case p.Serial == "":
-			err = t.nameRun(p, serial)
+			err = t.bindSerial(p, serial)
 		default:
 			run.order.Held = fmt.Sprintf("a frame of the part is also recorded under serial %q: measure it again in a new run", p.Serial)
 			im.warn("frame %s has serial %q there and keeps %q here: measure both parts again", r.Frame.Key, serial, p.Serial)
@@ -140,7 +140,7 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 	if err != nil {
 		return err
 	}
-	revision, err := t.next()
+	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ type peer struct {
 func CheckSource(dir string) error {
 	for _, name := range [...]string{formatFile, databaseFile} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			return fmt.Errorf("%s is no data directory with a SQLite database: %w: name the old node.data_dir", dir, err)
+			return fmt.Errorf("%s is not a data directory with a SQLite database: %w: name the old node.data_dir", dir, err)
 		}
 	}
 	return checkFormat(dir)
@@ -60,11 +60,11 @@ func (src *source) open(ctx context.Context, cfg Config) error {
 	if err := copyDatabase(ctx, filepath.Join(src.dir, databaseFile), path); err != nil {
 		return err
 	}
-	db, err := openPool(path, cfg, 2, false) // one walks the parts, the other reads their frames
+	db, err := openPool(path, cfg, 2, false) // one scans the parts, the other reads their frames
 	if err != nil {
 		return err
 	}
-	src.Store = &Store{w: &writer{}, own: &reader{db: db}}
+	src.Store = &Store{w: &writer{}, nodePool: &reader{db: db}}
 	if err := src.readCluster(ctx); err != nil {
 		return err
 	}
@@ -85,8 +85,8 @@ const importOrder = "serial, line, station, replaced, n"
 
 // readCluster reads what a former cluster node knew of the others, which migrations drop.
 func (src *source) readCluster(ctx context.Context) error {
-	db := src.own.db
-	columns, err := src.number(ctx, "SELECT count(*) FROM pragma_table_info('stores')")
+	db := src.nodePool.db
+	columns, err := src.queryInt(ctx, "SELECT count(*) FROM pragma_table_info('stores')")
 	if err != nil || columns == 0 {
 		return err
 	}
@@ -113,7 +113,7 @@ func (src *source) readCluster(ctx context.Context) error {
 
 func (src *source) close() (err error) {
 	if src.Store != nil {
-		err = src.own.db.Close()
+		err = src.nodePool.db.Close()
 	}
 	return errors.Join(err, os.RemoveAll(src.scratch))
 }
@@ -126,16 +126,16 @@ type sourceRun struct {
 }
 
 func (src *source) frames(ctx context.Context, terms string, args ...any) ([]*row, error) {
-	rs, err := readResults(ctx, src.own.db, "SELECT "+resultColumns+" FROM results r WHERE "+terms, args...)
+	rs, err := readResults(ctx, src.nodePool.db, "SELECT "+resultColumns+" FROM results r WHERE "+terms, args...)
 	if err != nil {
 		return nil, err
 	}
-	return rs, complete(ctx, src.own.db, rs, withPictures)
+	return rs, loadEvidence(ctx, src.nodePool.db, rs, withHeatmapPNG)
 }
 
 // runs calls fn with everything that the source has recorded.
 func (src *source) runs(ctx context.Context, fn func(sourceRun) error) error {
-	rows, err := src.own.db.QueryContext(ctx, "SELECT "+partColumns+" FROM parts p ORDER BY "+importOrder)
+	rows, err := src.nodePool.db.QueryContext(ctx, "SELECT "+partColumns+" FROM parts p ORDER BY "+importOrder)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (src *source) order(ctx context.Context, run *sourceRun) error {
 		return nil
 	}
 	p.Number = p.n
-	held, err := heldAfterRestore(ctx, src.own.db, &p.Part)
+	held, err := heldAfterRestore(ctx, src.nodePool.db, &p.Part)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (src *source) order(ctx context.Context, run *sourceRun) error {
 	if held || src.isBackup || slices.Contains(src.unfinished, p.Serial) {
 		run.order.Held = "the part was imported from a backup, or after a loss of data, and a later FAIL may be lost: measure it again in a new run"
 	}
-	run.order.Replaces, err = readAll(ctx, src.own.db, func(rows *sql.Rows) (inspection.RunSource, error) {
+	run.order.Replaces, err = readAll(ctx, src.nodePool.db, func(rows *sql.Rows) (inspection.RunSource, error) {
 		var f inspection.Frame
 		var seq int64
 		err := rows.Scan(&f.Key.Camera, &f.Key.Session, &seq)

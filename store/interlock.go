@@ -8,7 +8,7 @@ import (
 )
 
 // LatestRun returns the run of a serial at a station that decides, with all that the interlock must know of it. It is
-// one transaction and asks no other node. ErrNotFound where there is no run, ErrNotReady while a shared database is
+// one transaction and asks no other node. ErrNotFound if there is no run, ErrNotReady while a shared database is
 // away.
 func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	if inspection.IsNoRead(serial, s.cfg.NoRead) { // also where parts were recorded under it before it was listed
@@ -16,26 +16,26 @@ func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (in
 	}
 	limited, cancel := ctx, context.CancelFunc(func() {})
 	if s.cfg.shared() {
-		limited, cancel = context.WithTimeout(ctx, patience)
+		limited, cancel = context.WithTimeout(ctx, shortTimeout)
 	}
 	defer cancel()
 	var p *partRow
-	err := s.snapshot(limited, s.own, func(q querier) (err error) {
+	err := s.snapshot(limited, s.nodePool, func(q querier) (err error) {
 		p, err = s.readLatestRun(limited, q, line, station, serial)
 		return err
 	})
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("%w: the shared database gave no answer within %v: check the server that record.url names", inspection.ErrNotReady, patience)
+		err = fmt.Errorf("%w: the shared database gave no answer within %v: check the server that record.url names", inspection.ErrNotReady, shortTimeout)
 	}
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", serial, line, station, err)
 	}
-	return s.shown(p), nil
+	return s.exportPart(p), nil
 }
 
 func (s *Store) readLatestRun(ctx context.Context, q querier, line, station, serial string) (p *partRow, err error) {
 	var (
-		nodes     plant
+		nodes     clusterState
 		heldSince inspection.Instant
 		heldFor   string
 	)
@@ -50,7 +50,7 @@ func (s *Store) readLatestRun(ctx context.Context, q querier, line, station, ser
 		})
 		reads = append(reads, nodes.reads(ctx, s.w.timeline, "WHERE line = ?1 AND station = ?2", line, station)...)
 	}
-	if err := together(q, reads...); err != nil {
+	if err := readPipelined(q, reads...); err != nil {
 		return nil, err
 	}
 	if p == nil {
@@ -65,7 +65,7 @@ func (s *Store) readLatestRun(ctx context.Context, q querier, line, station, ser
 			p.InDoubt = doubts[0]
 		}
 	}
-	return p, together(q, func(q querier) (err error) {
+	return p, readPipelined(q, func(q querier) (err error) {
 		p.Restored, err = heldAfterRestore(ctx, q, &p.Part)
 		return err
 	}, func(q querier) (err error) {

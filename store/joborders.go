@@ -29,7 +29,7 @@ func (s *Store) AddJobOrder(ctx context.Context, o inspection.JobOrder) (inspect
 		if len(last) > 0 {
 			o.Count, o.Since = last[0].Count+1, max(o.Since, last[0].Since+1)
 		}
-		if _, err := t.next(); err != nil { // the timeline is saved with a revision
+		if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
 			return err
 		}
 		return t.insertJobOrders(o)
@@ -62,12 +62,12 @@ func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 
 // JobOrdersVersion returns a text that changes whenever any node changes the job orders of a shared database.
 func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	if err := s.w.unavailable(); err != nil {
 		return "", err
 	}
-	r, err := readServer(ctx, s.own.db)
+	r, err := readServer(ctx, s.nodePool.db)
 	return fmt.Sprint(r.generation, r.orders), err
 }
 
@@ -84,7 +84,7 @@ func (s *Store) JobOrdersOf(ctx context.Context, line, station string, limit int
 }
 
 func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (orders []inspection.JobOrder, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) (err error) {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
 		orders, err = readJobOrders(ctx, q, terms, args...)
 		return err
 	})
@@ -115,7 +115,7 @@ func readLaterOrders(ctx context.Context, q querier, l laterOrders) ([]inspectio
 	return readJobOrders(ctx, q, "WHERE line = ?1 AND station = ?2 AND since > ?3", l.line, l.station, int64(l.after))
 }
 
-// checkOrders makes frames UNDETERMINED whose node had not heard of a changeover, because it was cut off.
+// checkOrders makes frames UNDETERMINED whose node missed a changeover because it was disconnected.
 func (t *tx) checkOrders(items []item) (err error) {
 	later := map[laterOrders][]inspection.JobOrder{}
 	for _, it := range items {
@@ -137,7 +137,7 @@ func (t *tx) checkOrders(items []item) (err error) {
 		}
 		rule, err := prepareOne(&inspection.Entry{Key: it.Key, Judgement: &inspection.Judgement{
 			Role: inspection.RoleLate, Source: inspection.SourceRule, Reason: inspection.ReasonChangeover, Node: it.Judgement.Node, At: it.Judgement.At,
-			Detail: fmt.Sprintf("the node had not heard of the changeover to recipe %q: measure the part again", later[key][i].Recipe),
+			Detail: fmt.Sprintf("the node missed the changeover to recipe %q: measure the part again", later[key][i].Recipe),
 		}})
 		if err == nil {
 			err = t.apply(&rule, it.Received)

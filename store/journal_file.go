@@ -28,7 +28,7 @@ CREATE TABLE IF NOT EXISTS records (position INTEGER PRIMARY KEY, shipped INTEGE
 // openJournalFile returns the file with its last position, and the last one that is known to have been shipped.
 func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shipped int64, err error) {
 	path := filepath.Join(cfg.Dir, journalFileName)
-	if err := private(path); err != nil {
+	if err := restrictToOwner(path); err != nil {
 		return nil, 0, 0, classify(err)
 	}
 	f = &journalFile{fileID: fileID(path)}
@@ -45,7 +45,7 @@ func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shi
 	}
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		_ = f.db.Close()
-		return nil, 0, 0, fmt.Errorf("%s: %w: make room on the disk, or move a damaged file away", path, classify(err))
+		return nil, 0, 0, fmt.Errorf("%s: %w: free disk space, or move a damaged file away", path, classify(err))
 	}
 	f.copied = recordedID != f.fileID && recordedID != "" && f.fileID != ""
 	return f, last, shipped, nil

@@ -83,7 +83,7 @@ func (j *Journal) shipLoop(ctx context.Context) {
 		}
 		if err != nil {
 			select {
-			case <-time.After(beatEvery):
+			case <-time.After(heartbeatEvery):
 			case <-ctx.Done():
 			}
 		}
@@ -107,7 +107,7 @@ func (j *Journal) shipSome(ctx context.Context) error {
 		}
 		b.records, b.to = append(b.records, r), s.position
 	}
-	if err = j.shipBatch(ctx, b); refusedForGood(err) {
+	if err = j.shipBatch(ctx, b); isPermanent(err) {
 		err = j.shipOneByOne(ctx, b)
 	}
 	j.batch.adapt(time.Since(began))
@@ -134,7 +134,7 @@ func (b *batchSize) adapt(took time.Duration) {
 	}
 }
 
-func refusedForGood(err error) bool {
+func isPermanent(err error) bool {
 	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrNotFound) || errors.Is(err, inspection.ErrFrameConflict)
 }
 
@@ -155,7 +155,7 @@ func (j *Journal) shipOneByOne(ctx context.Context, b batch) error {
 	for i, r := range b.records {
 		for _, e := range r.Entries {
 			err := j.shipBatch(ctx, batch{from: b.from, to: b.from, records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}}})
-			if refusedForGood(err) {
+			if isPermanent(err) {
 				j.store.log.Error("the shared database refuses an entry: it is set aside in the table holds", "frame", e.Key.String(), "error", err)
 				b.refused = append(b.refused, refusedEntry(e, err))
 			} else if err != nil {
@@ -200,11 +200,11 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 	if err != nil {
 		return err
 	}
-	j.store.changes.announce()
+	j.store.changes.notify()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.attached {
-		signal(j.beat)
+		signal(j.heartbeat)
 	}
 	if row.renewed < known.renewed {
 		j.renewed = row.renewed
@@ -302,7 +302,7 @@ func (t *tx) applyBatch(b batch, items []item) error {
 		for _, m := range r.Marks {
 			errs = append(errs, t.mark(mark{id: m.ID, from: inspection.ImagePending, to: m.To, ref: m.Ref, sha256: m.SHA256, xxh128: m.XXH128}))
 		}
-		errs = append(errs, t.insertJobOrders(r.Orders...), t.redeem(r.Receipt))
+		errs = append(errs, t.insertJobOrders(r.Orders...), t.checkReceipt(r.Receipt))
 	}
 	return cmp.Or(errs...)
 }
@@ -317,7 +317,7 @@ func (j *Journal) maintain(ctx context.Context) {
 			last, err = j.append(ctx, journalRecord{})
 		}
 		if before = last; err != nil && ctx.Err() == nil {
-			j.store.log.Error("the journal cannot be maintained: see to the data disk", "error", err)
+			j.store.log.Error("the journal cannot be maintained: check the data disk", "error", err)
 		}
 		select {
 		case <-time.After(maintainEvery):

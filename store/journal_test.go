@@ -129,7 +129,7 @@ func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 	e, data := entryAt("A", "SN", bad), picture(1, 1000)
 	e.Image.Size, e.Image.XXH128 = int64(len(data)), xxh128(data)
 	a.commit(e)
-	images.Keep(store.Picture{
+	images.Keep(store.PendingImage{
 		ID: e.Key.ID(), Key: e.Key, Received: e.Received, Verdict: bad, Info: e.Image, Data: inspection.NewBuffer(nil, data),
 	})
 	noError(t, images.Close())

@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// The data directory: FORMAT names its layout, LOCK is held while a node uses it, assay.db is SQLite's, images/ holds
-// the frames' bytes as images/YYYY/MM/DD/<result id>.<format>, BALLAST is given up on a full disk, ID is the store's
-// name among others, where it was asked for.
+// The data directory. FORMAT names its layout, LOCK is held while a node uses it, and assay.db is the SQLite database.
+// Images are in images/YYYY/MM/DD/<result id>.<format>. BALLAST is deleted on a full disk. ID identifies the store and
+// is created on demand.
 const (
 	databaseFile = "assay.db"
 	formatFile   = "FORMAT"
@@ -24,8 +24,7 @@ const (
 	formatWanted = "assay-data 1"
 )
 
-// layout makes or checks the data directory and returns the lock that it holds. Closing the lock gives the directory
-// up.
+// layout creates or checks the data directory and locks it. Closing the returned file releases the lock.
 func layout(dir string) (lock *os.File, err error) {
 	if err := os.MkdirAll(filepath.Join(dir, imagesDir), 0o750); err != nil {
 		return nil, fmt.Errorf("make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir", dir, err)
@@ -67,9 +66,9 @@ func checkFormat(dir string) error {
 	return nil
 }
 
-// private lets only the node's own user read the database: it says who may call. A file that SQLite makes beside it
-// gets its mode.
-func private(database string) error {
+// restrictToOwner sets the database files to mode 0600, because they contain credential hashes. SQLite's side files
+// inherit that mode.
+func restrictToOwner(database string) error {
 	f, err := os.OpenFile(database, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
@@ -85,7 +84,7 @@ func private(database string) error {
 	return nil
 }
 
-// writeSynced puts a small file in place so that a crash leaves either nothing or all of it.
+// writeSynced writes a small file atomically and durably.
 func writeSynced(path string, data []byte) error {
 	tmp := path + ".tmp"
 	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
@@ -124,8 +123,7 @@ func syncDir(dir string) error {
 	return err
 }
 
-// ID returns what tells this store from all others, and is made when it is first asked for. A copy of the data
-// directory has the same.
+// ID returns the store's unique id, and creates it on first use. A copy of the data directory has the same id.
 func (s *Store) ID() (string, error) {
 	path := filepath.Join(s.cfg.Dir, idFile)
 	b, err := os.ReadFile(path)

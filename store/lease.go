@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// beatEvery is how often a node renews its lease.
-	beatEvery = 250 * time.Millisecond
+	// heartbeatEvery is how often a node renews its lease.
+	heartbeatEvery = 250 * time.Millisecond
 	// leaseMargin is how much longer a node keeps to a lease than others rely on it. It covers an unnoticed clock step.
 	leaseMargin = 2 * stepTolerance
-	// patience bounds a round trip for the lease, the journal or the interlock: a cut connection says nothing.
-	patience = 4 * time.Second
-	// settleTime is after how long a connection without frames is the one that its camera uses. A client that gave up
-	// waiting for the welcome has closed it by then.
+	// shortTimeout bounds a round trip for the lease, the journal or the interlock. A severed connection gives no
+	// error.
+	shortTimeout = 4 * time.Second
+	// settleTime is the age at which a connection without frames counts as in use. A client that timed out waiting for
+	// the welcome has closed it by then.
 	settleTime = 4 * time.Second
 )
 
@@ -41,8 +42,8 @@ func readRegistrations(ctx context.Context, q querier, terms string, args ...any
 	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved FROM registrations "+terms, args...)
 }
 
-func (j *Journal) beatLoop(ctx context.Context) {
-	tick := time.NewTicker(beatEvery)
+func (j *Journal) heartbeatLoop(ctx context.Context) {
+	tick := time.NewTicker(heartbeatEvery)
 	defer tick.Stop()
 	for {
 		if err := j.renew(ctx); err != nil {
@@ -52,14 +53,14 @@ func (j *Journal) beatLoop(ctx context.Context) {
 			j.attached = false
 			j.mu.Unlock()
 			signal(j.ship)
-			select { // not at once, whoever asks
+			select { // back off, even if a heartbeat is requested
 			case <-tick.C:
 			case <-ctx.Done():
 			}
 		}
 		select {
 		case <-tick.C:
-		case <-j.beat:
+		case <-j.heartbeat:
 		case <-ctx.Done():
 			return
 		}
@@ -82,7 +83,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	j.mu.Lock()
 	shipped, renewed := j.shipped, j.renewed
 	j.mu.Unlock()
-	p, err := j.store.observePlant(ctx)
+	p, err := j.store.readClusterState(ctx)
 	if err != nil {
 		return err
 	}
@@ -118,7 +119,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	}
 	j.notify()
 	j.mu.Unlock()
-	return j.meetOthers(ctx, p, conns)
+	return j.syncRemoteCameras(ctx, p, conns)
 }
 
 // inUse returns the connections to register. Cameras also probe nodes, and hang up without a frame.
@@ -167,8 +168,8 @@ func (j *Journal) queueRegistrations(p pipeline, conns []inspection.CameraConn) 
 	return errors.Join(errs...)
 }
 
-// connectedAt places a connection on the timeline once, so that its place does not move with the clocks' drift.
-// Only the goroutine that renews the lease calls it.
+// connectedAt returns a connection's start on the timeline, cached so that clock drift does not move it. Only the
+// heartbeat goroutine calls it.
 func (j *Journal) connectedAt(c inspection.CameraConn) inspection.Instant {
 	if j.connected[c.ID] == 0 {
 		j.connected[c.ID] = j.store.CaptureTime(inspection.Capture{Received: c.Since}).Latest
@@ -176,8 +177,9 @@ func (j *Journal) connectedAt(c inspection.CameraConn) inspection.Instant {
 	return j.connected[c.ID]
 }
 
-// meetOthers learns which cameras the other nodes have, and marks those that came here from a node without a lease.
-func (j *Journal) meetOthers(ctx context.Context, p plant, conns []inspection.CameraConn) error {
+// syncRemoteCameras learns which cameras the other nodes have, and marks those that came here from a node without a
+// lease.
+func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns []inspection.CameraConn) error {
 	var remote []inspection.CameraConn
 	for _, r := range p.registrations {
 		holder := p.journal(r.journal)
@@ -188,9 +190,9 @@ func (j *Journal) meetOthers(ctx context.Context, p plant, conns []inspection.Ca
 			remote = append(remote, r.conn)
 			continue
 		}
-		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool { return j.succeeds(c, r, holder) && !p.tellsApart(c, r) })
+		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool { return j.movedHere(c, r, holder) && !p.isDistinctCamera(c, r) })
 		if i < 0 {
-			if slices.ContainsFunc(conns, func(c inspection.CameraConn) bool { return j.rivals(c, r, holder) || p.tellsApart(c, r) }) {
+			if slices.ContainsFunc(conns, func(c inspection.CameraConn) bool { return j.conflictsWith(c, r, holder) || p.isDistinctCamera(c, r) }) {
 				remote = append(remote, r.conn)
 			}
 			continue
@@ -209,26 +211,27 @@ func (j *Journal) meetOthers(ctx context.Context, p plant, conns []inspection.Ca
 	return nil
 }
 
-// succeeds reports whether a connection here shows that its camera has left another node.
-func (j *Journal) succeeds(c inspection.CameraConn, r registration, holder journalRow) bool {
+// movedHere reports whether a connection here shows that its camera has left another node.
+func (j *Journal) movedHere(c inspection.CameraConn, r registration, holder journalRow) bool {
 	used := len(c.Views) > 0
 	if c.Key == r.conn.Key {
 		return j.connectedAt(c) > r.since && (used || !c.Closed && time.Since(c.Since) > settleTime)
 	}
-	// A restarted camera. One that was here while the other node still had its own is only a namesake.
+	// A restarted camera. One that connected while the other node still renewed its lease only has the same name.
 	return used && c.Key.CameraName() == r.conn.Key.CameraName() && j.connectedAt(c) > holder.renewed
 }
 
-// rivals reports whether a connection here claimed a view of another node's camera while that node had its lease.
-// Their conflict outlasts the lease.
-func (j *Journal) rivals(c inspection.CameraConn, r registration, holder journalRow) bool {
+// conflictsWith reports whether a connection here claimed a view of another node's camera while that node had its
+// lease. Their conflict outlasts the lease.
+func (j *Journal) conflictsWith(c inspection.CameraConn, r registration, holder journalRow) bool {
 	return !c.Closed && c.Key.Line == r.conn.Key.Line && c.Key.Station == r.conn.Key.Station &&
 		slices.ContainsFunc(c.Views, func(view string) bool { return slices.Contains(r.conn.Views, view) }) &&
 		j.connectedAt(c) <= holder.renewed
 }
 
-// tellsApart reports whether c is a namesake of a registered camera: that node had both, from different hosts.
-func (p *plant) tellsApart(c inspection.CameraConn, r registration) bool {
+// isDistinctCamera reports whether c merely shares its name with a registered camera: that node had both, from
+// different hosts.
+func (p *clusterState) isDistinctCamera(c inspection.CameraConn, r registration) bool {
 	return c.Key != r.conn.Key && c.Key.CameraName() == r.conn.Key.CameraName() &&
 		slices.ContainsFunc(p.registrations, func(own registration) bool {
 			return own.journal == r.journal && own.conn.Key == c.Key && own.conn.Host != r.conn.Host

@@ -10,9 +10,9 @@ import (
 )
 
 // An index for each of line, station, product and recipe would cost every frame eight more index entries. Three do: a
-// list finds the groups of a composite index that match (a skip scan), and merges one ordered walk of each.
+// list finds the groups of a composite index that match (a skip scan), and merges one ordered scan of each.
 
-// maxGroups bounds the merged walks. A filter that matches more is checked row by row.
+// maxGroups bounds the merged scans. A filter that matches more is checked row by row.
 const maxGroups = 128
 
 // groupIndex is an index over some columns and then the order of a page.
@@ -23,41 +23,41 @@ type groupIndex struct {
 	values  [][]string // that the filter allows for each; none: any
 }
 
-// given returns a filter's value, or the alternatives where it is empty.
-func given(value string, otherwise ...string) []string {
+// filterValues returns a filter's value, or the alternatives where it is empty.
+func filterValues(value string, otherwise ...string) []string {
 	if value != "" {
 		return []string{value}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(otherwise)))
 }
 
-// rare reports whether a filter leaves out PASS. Then the index of verdicts is the shorter walk.
-func rare(verdicts []inspection.Verdict) bool {
+// excludesPass reports whether a filter leaves out PASS. Then the index of verdicts is the shorter scan.
+func excludesPass(verdicts []inspection.Verdict) bool {
 	return len(verdicts) > 0 && !slices.Contains(verdicts, inspection.Pass)
 }
 
 func resultGroups(q inspection.Query) *groupIndex {
-	switch lines := given(q.Line, q.Lines...); {
-	case rare(q.Verdicts) || q.Simulated == inspection.SimulatedOnly:
+	switch lines := filterValues(q.Line, q.Lines...); {
+	case excludesPass(q.Verdicts) || q.Simulated == inspection.SimulatedOnly:
 	case q.Recipe != "" || q.Product != "":
 		return &groupIndex{"results r INDEXED BY results_recipe", "TRUE", []string{"r.recipe", "r.product"},
-			[][]string{given(q.Recipe), given(q.Product)}}
+			[][]string{filterValues(q.Recipe), filterValues(q.Product)}}
 	case len(lines) > 0 || q.Station != "" || q.Camera != "":
 		return &groupIndex{"results r INDEXED BY results_camera", "TRUE", []string{"r.line", "r.station", "r.camera"},
-			[][]string{lines, given(q.Station), given(q.Camera)}}
+			[][]string{lines, filterValues(q.Station), filterValues(q.Camera)}}
 	}
 	return nil
 }
 
 func partGroups(q inspection.PartQuery) *groupIndex {
-	switch lines := given(q.Line, q.Lines...); {
-	case rare(q.Verdicts):
+	switch lines := filterValues(q.Line, q.Lines...); {
+	case excludesPass(q.Verdicts):
 	case q.Recipe != "" || q.Product != "":
 		return &groupIndex{"parts p INDEXED BY parts_recipe", "p.run > 0", []string{"p.recipe", "p.product"},
-			[][]string{given(q.Recipe), given(q.Product)}}
+			[][]string{filterValues(q.Recipe), filterValues(q.Product)}}
 	case len(lines) > 0 || q.Station != "":
 		return &groupIndex{"parts p INDEXED BY parts_station", "p.run > 0", []string{"p.line", "p.station"},
-			[][]string{lines, given(q.Station)}}
+			[][]string{lines, filterValues(q.Station)}}
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (g *groupIndex) distinct(prefix []string) (string, []any) {
 	return query, s.args
 }
 
-// byGroups returns a selection of the same rows that walks the matching groups, or s itself where no index has them.
+// byGroups returns a selection of the same rows that scans the matching groups, or s itself where no index has them.
 func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err error) {
 	g := s.groups
 	if g == nil {
@@ -113,7 +113,7 @@ func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err 
 		}
 		groups = longer
 	}
-	s = s.fork()
+	s = s.clone()
 	if len(groups) == 0 {
 		s.terms = append(s.terms, "1 = 0")
 		return s, nil

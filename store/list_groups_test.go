@@ -28,7 +28,7 @@ func groupQueries(t *testing.T, s *Store, check func(query string, args []any, i
 				query, args := sel.groups.distinct(make([]string, i))
 				check(query, args, index)
 			}
-			sel, err := sel.byGroups(t.Context(), s.asks.db)
+			sel, err := sel.byGroups(t.Context(), s.queryPool.db)
 			succeed(t, err)
 			if !slices.Contains(sel.terms, "1 = 0") {
 				query, args := sel.page(&position{Received: 5, N: 7}, false, 100)

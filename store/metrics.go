@@ -38,7 +38,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 // imageMetrics are the image files'. What is a state of the data directory is read when it is asked for.
 type imageMetrics struct {
 	kept        prometheus.Counter
-	given       *prometheus.CounterVec
+	discarded   *prometheus.CounterVec
 	lostAtCheck prometheus.Counter
 }
 
@@ -57,11 +57,11 @@ func newImageMetrics(reg prometheus.Registerer, im *Images) *imageMetrics {
 		kept: f.NewCounter(prometheus.CounterOpts{
 			Name: "assay_images_kept_total", Help: "Images that were written, synced and marked kept.",
 		}),
-		given: f.NewCounterVec(prometheus.CounterOpts{
+		discarded: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_images_given_up_total", Help: "Images that were not kept or kept no longer, by state and cause.",
 		}, []string{"state", "cause"}),
 		lostAtCheck: f.NewCounter(prometheus.CounterOpts{
-			Name: "assay_images_found_lost_total", Help: "Images called kept that had no file when files were checked.",
+			Name: "assay_images_found_lost_total", Help: "Images marked as kept that had no file when files were checked.",
 		}),
 	}
 }

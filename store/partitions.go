@@ -16,21 +16,21 @@ import (
 // migrations/postgres/00002_partitions.sql.
 
 const (
-	// partitionsKept is how many periods retention spans. Each partition adds an index search to every look-up.
+	// partitionsKept is how many periods retention spans. Each partition adds an index search to every lookup.
 	partitionsKept = 8
-	// defaultPeriodDays is the period where results are kept for ever.
+	// defaultPeriodDays is the period where results are kept forever.
 	defaultPeriodDays = 180
 	// heldBatch is how many new results one query of held_results looks through.
 	heldBatch = 5000
 	// cleanPause leaves the write lock to the line between two batches of deleted results.
 	cleanPause = 20 * time.Millisecond
-	// briefly makes maintenance give way to a long query or a backup, since all nodes wait behind it.
-	briefly = "SET LOCAL lock_timeout = '200ms'"
+	// shortLockTimeout makes maintenance give way to a long query or a backup, since all nodes wait behind it.
+	shortLockTimeout = "SET LOCAL lock_timeout = '200ms'"
 )
 
 // bounds are the ends of what the shared database holds.
 type bounds struct {
-	next    uint64             // the first revision that no partition has room for
+	next    uint64             // the first revision beyond the last partition
 	horizon inspection.Instant // results from before it may have been deleted; 0: none were
 }
 
@@ -40,7 +40,7 @@ func (t *tx) readBounds() error {
 	return t.w.conn.QueryRowContext(t.ctx, selectBounds).Scan(&t.bounds.next, &t.bounds.horizon)
 }
 
-// ensurePartition makes room for the current revision, so that recording never depends on maintenance.
+// ensurePartition creates the partition for the current revision, so that recording never depends on maintenance.
 func (t *tx) ensurePartition() error {
 	if !t.w.shared || t.revision < t.bounds.next {
 		return nil
@@ -51,8 +51,8 @@ func (t *tx) ensurePartition() error {
 	return t.readBounds()
 }
 
-// doubtExpired keeps a new frame from passing if it is so old that a later FAIL of its part may have been deleted.
-func (t *tx) doubtExpired(it *item, now time.Time) error {
+// flagExpired keeps a new frame from passing if it is so old that a later FAIL of its part may have been deleted.
+func (t *tx) flagExpired(it *item, now time.Time) error {
 	if t.bounds.horizon == 0 || t.member(it, it.Frame, now).at.Taken >= t.bounds.horizon {
 		return nil
 	}
@@ -71,9 +71,9 @@ func (t *tx) doubtExpired(it *item, now time.Time) error {
 	return t.appendJudgement(r, j)
 }
 
-// number runs a query for one integer; 0 where there is no row.
-func (s *Store) number(ctx context.Context, query string, args ...any) (n int64, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) error {
+// queryInt runs a query for one integer; 0 if there is no row.
+func (s *Store) queryInt(ctx context.Context, query string, args ...any) (n int64, err error) {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		found, err := readAll(ctx, q, scanValue[int64], query, args...)
 		if len(found) > 0 {
 			n = found[0]
@@ -85,7 +85,7 @@ func (s *Store) number(ctx context.Context, query string, args ...any) (n int64,
 
 // rotate begins a new partition if the newest one had a result by a revision.
 func (s *Store) rotate(ctx context.Context, revision int64) error {
-	next, err := s.number(ctx, "SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= ?1)", revision)
+	next, err := s.queryInt(ctx, "SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= ?1)", revision)
 	if err != nil || next == 0 {
 		return err
 	}
@@ -93,11 +93,11 @@ func (s *Store) rotate(ctx context.Context, revision int64) error {
 		if t.bounds.next != uint64(next) {
 			return nil // another node was first
 		}
-		if _, err := t.exec(briefly); err != nil {
+		if _, err := t.exec(shortLockTimeout); err != nil {
 			return err
 		}
 		t.revision = max(t.revision, t.bounds.next-1)
-		_, err := t.next()
+		_, err := t.nextRevision()
 		return err
 	})
 }
@@ -107,14 +107,14 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 	held, upTo = []int64{}, bound
 	for last := false; !last; {
 		from := upTo
-		if upTo, err = s.number(ctx, "SELECT n FROM results WHERE n >= ?1 ORDER BY n LIMIT 1 OFFSET ?2", from, heldBatch); err == nil && upTo == 0 {
+		if upTo, err = s.queryInt(ctx, "SELECT n FROM results WHERE n >= ?1 ORDER BY n LIMIT 1 OFFSET ?2", from, heldBatch); err == nil && upTo == 0 {
 			last = true
-			upTo, err = s.number(ctx, "SELECT revision + 1 FROM changes WHERE one = 1")
+			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM changes WHERE one = 1")
 		}
 		if err != nil {
 			return nil, 0, err
 		}
-		if err := s.snapshot(ctx, s.asks, func(q querier) error {
+		if err := s.snapshot(ctx, s.queryPool, func(q querier) error {
 			more, err := readAll(ctx, q, scanValue[int64], "SELECT held_results(?1, ?2, ?3)", bound, from, upTo)
 			held = append(held, more...)
 			return err
@@ -133,7 +133,7 @@ func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int
 		return err
 	}
 	return s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec(briefly); err != nil {
+		if _, err := t.exec(shortLockTimeout); err != nil {
 			return err
 		}
 		_, err := t.exec("SELECT detach_partitions(?1, ARRAY(SELECT value FROM json_each(?2) l UNION SELECT held_results(?1, ?3, ?4)))",
@@ -145,7 +145,7 @@ func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int
 // dropDetached finishes what detach began, on any node and after any interruption.
 func (s *Store) dropDetached(ctx context.Context) error {
 	for {
-		if id, err := s.number(ctx, "SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1"); err != nil || id == 0 {
+		if id, err := s.queryInt(ctx, "SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1"); err != nil || id == 0 {
 			return err
 		}
 		select {
@@ -159,7 +159,7 @@ func (s *Store) dropDetached(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
-		if _, err := s.asks.db.ExecContext(ctx, "SELECT drop_partitions()"); err != nil {
+		if _, err := s.queryPool.db.ExecContext(ctx, "SELECT drop_partitions()"); err != nil {
 			return err
 		}
 	}
@@ -175,7 +175,7 @@ func (im *Images) expireResults(ctx context.Context) error {
 		return fmt.Errorf("begin a partition: %w", err)
 	}
 	// A partition was closed by the time that the next one had begun.
-	bound, err := s.number(ctx, `SELECT next FROM partitions WHERE first > 0 AND cleaned IS NULL AND closed < ?2
+	bound, err := s.queryInt(ctx, `SELECT next FROM partitions WHERE first > 0 AND cleaned IS NULL AND closed < ?2
 		AND next <= (SELECT max(first) FROM partitions WHERE first <= ?1) ORDER BY next DESC LIMIT 1`, ages.kept.revision, ages.kept.wall)
 	if err != nil {
 		return err
@@ -212,14 +212,14 @@ func (im *Images) retainResults(ctx context.Context) {
 		wait = im.cfg.RetainEvery
 		if err := im.expireResults(ctx); err != nil && ctx.Err() == nil {
 			wait *= 15
-			im.log.Error("retention of results failed: it is tried again", "error", err, "again_in", wait)
+			im.log.Error("retention of results failed; retrying", "error", err, "again_in", wait)
 		}
 	}
 }
 
 func (im *Images) removeExpiredFiles(ctx context.Context, node string) error {
 	for s := im.store; ; {
-		refs, err := readAll(ctx, s.own.db, scanValue[string], "SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2", node, shedBatch)
+		refs, err := readAll(ctx, s.nodePool.db, scanValue[string], "SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2", node, shedBatch)
 		if err != nil || len(refs) == 0 {
 			return err
 		}
@@ -232,7 +232,7 @@ func (im *Images) removeExpiredFiles(ctx context.Context, node string) error {
 		if err != nil {
 			return err
 		}
-		if _, err := s.own.db.ExecContext(ctx, "DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))",
+		if _, err := s.nodePool.db.ExecContext(ctx, "DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))",
 			node, string(list)); err != nil {
 			return err
 		}

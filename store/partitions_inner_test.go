@@ -13,10 +13,10 @@ func TestPartitionsBesideOtherWork(t *testing.T) {
 	db, ctx := pgtest.Database(t), t.Context()
 	s, other := openOn(t, db), openOn(t, db)
 	succeed(t, other.Commit(ctx, newParts(1, 8)))
-	bound, err := s.number(ctx, "SELECT next FROM partitions")
+	bound, err := s.queryInt(ctx, "SELECT next FROM partitions")
 	succeed(t, err)
-	column(t, s.asks.db, fmt.Sprint("UPDATE changes SET revision = ", bound-2))
-	succeed(t, s.snapshot(ctx, s.asks, func(backup querier) error {
+	column(t, s.queryPool.db, fmt.Sprint("UPDATE changes SET revision = ", bound-2))
+	succeed(t, s.snapshot(ctx, s.queryPool, func(backup querier) error {
 		column(t, backup, "SELECT n FROM results")
 		succeed(t, s.Commit(ctx, newParts(9, 2))) // the partition fills up within the group
 		if err := s.detach(ctx, bound, []int64{}, bound); !errors.Is(err, inspection.ErrNotReady) {
@@ -30,7 +30,7 @@ func TestPartitionsBesideOtherWork(t *testing.T) {
 	view[0].Frame.Serial, view[0].Frame.RunID = "p8", "p8"
 	succeed(t, other.Commit(ctx, view))
 	succeed(t, errors.Join(s.detach(ctx, bound, held, upTo), other.detach(ctx, bound, held, upTo), other.dropDetached(ctx)))
-	if got := fmt.Sprint(column(t, s.asks.db, "SELECT seq FROM results ORDER BY seq")); got != "[8 10 11]" {
+	if got := fmt.Sprint(column(t, s.queryPool.db, "SELECT seq FROM results ORDER BY seq")); got != "[8 10 11]" {
 		t.Errorf("got frames %s, want [8 10 11]", got)
 	}
 }

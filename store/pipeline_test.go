@@ -95,7 +95,7 @@ func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
 		_, err := frozen.exec("DELETE FROM parts")
 		return err
 	})
-	if got := column(t, other.asks.db, "SELECT n FROM parts"); !errors.Is(err, inspection.ErrNotReady) || len(got) != 1 {
+	if got := column(t, other.queryPool.db, "SELECT n FROM parts"); !errors.Is(err, inspection.ErrNotReady) || len(got) != 1 {
 		t.Errorf("got %v and parts %v, want ErrNotReady and nothing written", err, got)
 	}
 }
@@ -147,9 +147,9 @@ func TestSharedPlans(t *testing.T) {
 			succeed(t, s.rotate(t.Context(), 1))
 		}
 	}
-	column(t, s.asks.db, "UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990")
+	column(t, s.queryPool.db, "UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990")
 	t.Run("filled", func(t *testing.T) { checkPlans(t, s) })
-	column(t, s.asks.db, "ANALYZE results, parts, judgements, called_defects")
+	column(t, s.queryPool.db, "ANALYZE results, parts, judgements, called_defects")
 	t.Run("analyzed", func(t *testing.T) { checkPlans(t, s) })
 }
 
@@ -157,12 +157,12 @@ func TestSharedPlans(t *testing.T) {
 var sortsAll = regexp.MustCompile(`Sort\n *Sort Key: .*\n(.*Presorted.*\n)? *->  (Append\n *->  )?(Index|Nested)`)
 
 func checkPlans(t *testing.T, s *Store) {
-	parents := strings.NewReplacer(column(t, s.asks.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
+	parents := strings.NewReplacer(column(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
 		FROM pg_inherits`)...) // the index of a partition goes by the name of its parent
 	check := func(query string, args []any, indexes ...string) {
 		t.Helper()
 		var plan string
-		succeed(t, s.snapshot(t.Context(), s.asks, func(q querier) error {
+		succeed(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
 			column(t, q, "PREPARE probe AS "+postgres.Translate(query))
 			plan = strings.Join(column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(args)-1)+")"), "\n")
 			plan = parents.Replace(plan)
@@ -198,7 +198,7 @@ func checkPlans(t *testing.T, s *Store) {
 		succeed(t, err)
 		for _, after := range []*position{nil, {Received: 5, N: 7}} {
 			query, args := sel.page(after, after != nil, 100)
-			check(atOnce(query), args, c.index)
+			check(materialized(query), args, c.index)
 		}
 		query, args := sel.changes(5)
 		check(query, args, "results_pkey", "results_changed")
@@ -209,7 +209,7 @@ func checkPlans(t *testing.T, s *Store) {
 		sel, err := newPartSelection(q)
 		succeed(t, err)
 		query, args := sel.page(nil, false, 100)
-		check(atOnce(query), args, index, "results_pkey")
+		check(materialized(query), args, index, "results_pkey")
 		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_told"} {
 			query, args := sel.partChanges(column, 5, 100)
 			check(query, args, "parts_pkey", index)

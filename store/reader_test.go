@@ -35,9 +35,9 @@ func TestQueriesHoldUpNoFrame(t *testing.T) {
 	if err := s.Commit(t.Context(), []inspection.Entry{seenEntry(seenKey(1, 1))}); err != nil {
 		t.Fatal(err)
 	}
-	s.seen = newSeen(seenSessions) // as after a start: the next look-up reads the session's last seq
+	s.seqs = newSeqCache(maxCachedSessions) // as after a start: the next look-up reads the session's last seq
 	for range 2 {
-		conn, err := s.asks.db.Conn(t.Context())
+		conn, err := s.queryPool.db.Conn(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,9 +70,9 @@ func TestSlowQueryEndsInTime(t *testing.T) {
 	s := openReaders(t, Config{Readers: 1, QueryTime: 50 * time.Millisecond})
 	// takes days
 	const slow = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000000) SELECT i FROM n WHERE i = 1 OR i = 1000000000000`
-	err := s.answer(t.Context(), func(ctx context.Context) error {
-		return s.snapshot(ctx, s.asks, func(q querier) error {
-			rows, err := q.QueryContext(ctx, atOnce(slow))
+	err := s.withQueryTimeout(t.Context(), func(ctx context.Context) error {
+		return s.snapshot(ctx, s.queryPool, func(q querier) error {
+			rows, err := q.QueryContext(ctx, materialized(slow))
 			if err != nil {
 				return err
 			}

@@ -17,14 +17,14 @@ import (
 type RecipeRevision struct {
 	Name       string
 	Revision   int    // from 1
-	Digest     string // over YAML and template pictures, hexadecimal
+	Digest     string // over YAML and template images, hexadecimal
 	YAML       []byte // nil in a list
 	Templates  []inspection.Template
 	ImportedAt time.Time
 }
 
-// ImportRecipe keeps a recipe and returns its revision: the latest one when its digest is the same, else the next. A
-// digest that an older revision had gets a new number, for going back is a change too.
+// ImportRecipe stores a recipe and returns its revision: the latest one if the digest matches, otherwise a new one.
+// Reverting to older content also creates a new revision.
 func (s *Store) ImportRecipe(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (revision int, err error) {
 	if name == "" || digest == "" || len(yaml) == 0 {
 		return 0, fmt.Errorf("%w: a recipe revision needs name, digest and YAML", inspection.ErrInvalid)
@@ -34,7 +34,7 @@ func (s *Store) ImportRecipe(ctx context.Context, name, digest string, yaml []by
 	}
 	for _, p := range templates {
 		if sum := sha256.Sum256(p.Data); hex.EncodeToString(sum[:]) != p.Digest {
-			return 0, fmt.Errorf("%w: recipe %s: template %s: the picture's SHA-256 is %x, not %s", inspection.ErrInvalid, name, p.Key, sum, p.Digest)
+			return 0, fmt.Errorf("%w: recipe %s: template %s: the image's SHA-256 is %x, not %s", inspection.ErrInvalid, name, p.Key, sum, p.Digest)
 		}
 	}
 	now := s.cfg.Now()
@@ -76,11 +76,11 @@ func (t *tx) insertRecipe(r RecipeRevision) error {
 	return nil
 }
 
-// RecipeRevision returns a revision with its YAML and pictures; revision 0 means the latest. ErrNotFound when there is
+// RecipeRevision returns a revision with its YAML and images; revision 0 means the latest. ErrNotFound when there is
 // none.
 func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (RecipeRevision, error) {
 	r := RecipeRevision{Name: name}
-	err := s.snapshot(ctx, s.own, func(q querier) error {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT revision, digest, yaml, imported_at FROM recipe_revisions
 			WHERE name = ?1 AND (?2 = 0 OR revision = ?2) ORDER BY revision DESC LIMIT 1`, name, revision)
 		if err != nil {
@@ -112,10 +112,10 @@ func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (
 	return r, nil
 }
 
-// RecipeTemplate returns one picture of a revision, or ErrNotFound.
+// RecipeTemplate returns one image of a revision, or ErrNotFound.
 func (s *Store) RecipeTemplate(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	p := inspection.Template{Key: key}
-	err := s.snapshot(ctx, s.asks, func(q querier) error {
+	err := s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT t.path, t.format, t.digest, p.data FROM recipe_templates t
 			JOIN template_pictures p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 AND t.key = ?3`, name, revision, key)
 		if err != nil {
@@ -137,7 +137,7 @@ func (s *Store) RecipeTemplate(ctx context.Context, name string, revision int, k
 // of every recipe, by name. There may be none.
 func (s *Store) RecipeRevisions(ctx context.Context, name string) ([]RecipeRevision, error) {
 	var out []RecipeRevision
-	err := s.snapshot(ctx, s.own, func(q querier) error {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT name, revision, digest, imported_at FROM recipe_revisions
 			WHERE ?1 = '' OR name = ?1 ORDER BY name, revision DESC`, name)
 		if err != nil {

@@ -21,7 +21,7 @@ const (
 
 // recordRestore holds all parts recorded so far. It follows beginHistory.
 func (t *tx) recordRestore(evidence string, at time.Time) error {
-	revision, err := t.next()
+	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 func (s *Store) RestoreWarnings(ctx context.Context) []string {
 	var at time.Time
 	var evidence string
-	err := s.snapshot(ctx, s.own, func(q querier) error {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT r.at, r.evidence "+unreleased, "")
 		if err != nil {
 			return err

@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/store/storetest"
 )
 
-// measureRun records a run of its own, with a picture of its own, taken now.
+// measureRun records a run of its own, with an image of its own, taken now.
 func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspection.Verdict) {
 	t.Helper()
 	e := storetest.Entry(60*run, v)
@@ -31,7 +31,7 @@ func wantRefusal(t *testing.T, s *store.Store, serial string, want inspection.Re
 	t.Helper()
 	p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
 	noError(t, err)
-	if got := inspection.MayPass(&p, inspection.PassageTerms{}); got.Refusal != want || got.Yes != (want == "") {
+	if got := inspection.MayPass(&p, inspection.InterlockTerms{}); got.Refusal != want || got.Yes != (want == "") {
 		t.Errorf("part %s: got %+v, want refusal %q", serial, got, want)
 	}
 	return p

@@ -12,10 +12,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// stateNone is how the store writes the image state of a frame that never had bytes here. Outside it reads as shed.
+// stateNone is the stored image state of a frame without bytes. The API reports it as shed.
 const stateNone = "none"
 
-// imageState returns how an image's state is kept.
+// imageState returns the stored form of an image's state.
 func imageState(im inspection.ImageInfo) string {
 	if im.Size == 0 {
 		return stateNone
@@ -23,7 +23,7 @@ func imageState(im inspection.ImageInfo) string {
 	return im.State.String()
 }
 
-// judgementBits are the low bits of a judgement's n: its place among those of its result, whose n is in the others.
+// judgementBits is the number of low bits in a judgement's n that hold its index. The high bits hold the result's n.
 const judgementBits = 20
 
 // judgementsOf is the range of n of a result's judgements.
@@ -37,7 +37,7 @@ const resultColumns = `r.n, r.image_node, r.id, r.line, r.station, r.camera, r.s
 	r.image_format, r.pixel_format, r.width, r.height, r.stride, r.image_size, r.image_sha256, r.image_ref, r.image_state,
 	r.effective_verdict, r.effective_source, r.effective_reason, r.received, r.recorded, r.revision, r.image_xxh128, r.part, r.duplicate`
 
-// row is a row of results with what belongs to it.
+// row is a row of results with its evidence.
 type row struct {
 	n          int64
 	stub       bool
@@ -47,7 +47,7 @@ type row struct {
 	inspection.Result
 }
 
-// textColumn scans a word of package inspection.
+// textColumn scans an enum of package inspection from its name.
 type textColumn struct {
 	into interface{ UnmarshalText([]byte) error }
 }
@@ -59,7 +59,7 @@ func (c textColumn) Scan(v any) error {
 	case []byte:
 		return c.into.UnmarshalText(v)
 	}
-	return fmt.Errorf("a word is kept as %T", v)
+	return fmt.Errorf("an enum is stored as %T", v)
 }
 
 // jsonColumn scans JSON; NULL leaves the value as it is.
@@ -74,7 +74,7 @@ func (c jsonColumn) Scan(v any) error {
 	case []byte:
 		return json.Unmarshal(v, c.into)
 	}
-	return fmt.Errorf("JSON is kept as %T", v)
+	return fmt.Errorf("JSON is stored as %T", v)
 }
 
 // timeColumn scans microseconds; NULL is the zero time.
@@ -112,7 +112,7 @@ func scanResult(rows *sql.Rows) (*row, error) {
 		return nil, fmt.Errorf("read result %s: %w", r.ID, err)
 	}
 	if im.State == inspection.ImagePending {
-		im.Ref = "" // where the file will be is the store's own affair: nothing is there yet
+		im.Ref = "" // the file does not exist yet
 	}
 	f.Image = inspection.Image{Format: im.Format, PixelFormat: im.PixelFormat, Width: im.Width, Height: im.Height, Stride: im.Stride}
 	return &r, nil
@@ -161,7 +161,7 @@ func scanValue[T any](rows *sql.Rows) (v T, err error) {
 	return v, err
 }
 
-// readResults runs a query over resultColumns and returns its rows without what belongs to them.
+// readResults runs a query over resultColumns and returns the rows without their evidence.
 func readResults(ctx context.Context, q querier, query string, args ...any) ([]*row, error) {
 	return readAll(ctx, q, scanResult, query, args...)
 }
@@ -169,14 +169,14 @@ func readResults(ctx context.Context, q querier, query string, args ...any) ([]*
 // depth says how much of a judgement is read.
 type depth bool
 
-// The depths. A list of a thousand results with a picture each would be a hundred megabytes.
+// The depths. A list of a thousand results with an image each would be a hundred megabytes.
 const (
-	withoutPictures depth = false // heatmaps say where they lie and what their range is, and have no PNG
-	withPictures    depth = true
+	withoutHeatmapPNG depth = false // heatmaps have only their area and range
+	withHeatmapPNG    depth = true
 )
 
-// complete reads what belongs to rows: judgements, announcements and dispositions, each in the order of recording.
-func complete(ctx context.Context, q querier, rs []*row, d depth) error {
+// loadEvidence reads the judgements, announcements and dispositions of rows, each in recording order.
+func loadEvidence(ctx context.Context, q querier, rs []*row, d depth) error {
 	if len(rs) == 0 {
 		return nil
 	}
@@ -189,19 +189,19 @@ func complete(ctx context.Context, q querier, rs []*row, d depth) error {
 	if err != nil {
 		return fmt.Errorf("list results: %w", err)
 	}
-	return together(q,
+	return readPipelined(q,
 		func(q querier) error { return readJudgements(ctx, q, string(list), byN, d) },
 		func(q querier) error { return readAnnounced(ctx, q, string(list), byN) },
 		func(q querier) error { return readDispositions(ctx, q, string(list), byN) })
 }
 
 func readJudgements(ctx context.Context, q querier, list string, byN map[int64]*row, d depth) error {
-	picture := "NULL"
-	if d == withPictures {
-		picture = "j.heatmap_png"
+	pngColumn := "NULL"
+	if d == withHeatmapPNG {
+		pngColumn = "j.heatmap_png"
 	}
 	rows, err := q.QueryContext(ctx, `SELECT j.result, j.role, j.verdict, j.source, j.reason, j.detail, j.defects, j.facts, j.timings, j.model_name,
-			j.model_version, j.model_digest, j.recipe_name, j.recipe_revision, j.recipe_digest, j.node, j.at, j.heatmap, `+picture+`
+			j.model_version, j.model_digest, j.recipe_name, j.recipe_revision, j.recipe_digest, j.node, j.at, j.heatmap, `+pngColumn+`
 		FROM json_each(?1) l CROSS JOIN judgements j ON j.n `+judgementsOf("l.value")+` ORDER BY j.n`, list)
 	if err != nil {
 		return fmt.Errorf("read judgements: %w", err)
@@ -261,36 +261,36 @@ func readDispositions(ctx context.Context, q querier, list string, byN map[int64
 	})
 }
 
-// judgementRow is a judgement as it is kept, made before the transaction begins.
+// judgementRow is a judgement encoded for storage, before the transaction begins.
 type judgementRow struct {
 	inspection.Judgement
-	defects, facts, timings, heatmap any // JSON or nil; the heatmap's without its picture
+	defects, facts, timings, heatmap any // JSON or nil; the heatmap's without its image
 }
 
-// picture is the heatmap's PNG, or nil.
-func (r *judgementRow) picture() any {
+// heatmapPNG is the heatmap's PNG, or nil.
+func (r *judgementRow) heatmapPNG() any {
 	if r.Heatmap == nil {
 		return nil
 	}
 	return r.Heatmap.PNG
 }
 
-// text is memory to write JSON into.
-type text struct {
+// jsonBuffer is a reusable JSON encoder with its buffer.
+type jsonBuffer struct {
 	bytes.Buffer
 	json *json.Encoder
 }
 
-var texts = sync.Pool{New: func() any {
-	t := new(text)
+var jsonBuffers = sync.Pool{New: func() any {
+	t := new(jsonBuffer)
 	t.json = json.NewEncoder(&t.Buffer)
 	return t
 }}
 
 func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
 	r := &judgementRow{Judgement: j}
-	t := texts.Get().(*text)
-	defer texts.Put(t)
+	t := jsonBuffers.Get().(*jsonBuffer)
+	defer jsonBuffers.Put(t)
 	for _, c := range [...]struct {
 		name  string
 		empty bool
@@ -314,7 +314,7 @@ func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
 	return r, nil
 }
 
-// same reports whether two judgements are one, sent again: alike in all but the role.
+// same reports whether two judgements are equal except for their role.
 func (r *judgementRow) same(other inspection.Judgement) bool {
 	o, err := encodeJudgement(other)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// member is a frame on its way into its part.
+// member is a frame that is being assigned to a part.
 type member struct {
 	frame    *inspection.Frame
 	spec     inspection.PartSpec
@@ -75,7 +75,7 @@ func (t *tx) runOf(m member) (to placement, err error) {
 		if p := to.part; p != nil && p.supersededBy != 0 && p.Order.HasView(f.View) && !m.inferred {
 			to.part = nil // the camera counts its runs from the start again
 		}
-	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool { return r.Order.Takes(m.at.Taken) }); i >= 0 {
+	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool { return r.Order.Includes(m.at.Taken) }); i >= 0 {
 		to.part = to.others[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
@@ -137,7 +137,7 @@ func (t *tx) copyCounts(r *row) (bool, error) {
 	switch {
 	case !r.duplicate || r.Effective.Verdict == inspection.Pass:
 		return false, nil
-	case len(inspection.Standing(r.Dispositions)) > 0:
+	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
 		return true, nil
 	case r.part == 0 || !slices.ContainsFunc(r.Judgements, findsDefect):
 		return false, nil
@@ -182,7 +182,7 @@ func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
 	deciding := orderRuns(p, others)
 	if c.joins && len(others) > 0 {
 		numberRun(p, others)
-		p.SerialInDoubt = t.w.maxRuns > 0 && p.Order.Follow(others[0].Order, t.w.maxRuns)
+		p.SerialInDoubt = t.w.maxRuns > 0 && p.Order.TrackRepeats(others[0].Order, t.w.maxRuns)
 	}
 	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
 		return err
@@ -243,7 +243,7 @@ func numberRun(p *partRow, others []*partRow) {
 
 // SerialWarnings names the serials that too many parts had within the last hour.
 func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err error) {
-	err = s.snapshot(ctx, s.own, func(q querier) error {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		warnings, err = readAll(ctx, q, func(rows *sql.Rows) (string, error) {
 			var serial, line, station string
 			err := rows.Scan(&serial, &line, &station)

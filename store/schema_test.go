@@ -38,13 +38,13 @@ func TestSchemasMatch(t *testing.T) {
 	// tables that SQLite does not need
 	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', 'expired_images'"
 	// results.changed only carries a CHECK.
-	lite := column(t, openOn(t, postgres.Config{}).asks.db, `SELECT m.name || '.' || c.name || ' ' ||
+	lite := column(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')
 		FROM sqlite_schema m, pragma_table_xinfo(m.name) c
 		WHERE m.type = 'table' AND m.name NOT IN ('goose_db_version', 'sqlite_sequence')
 			AND (m.name, c.name) <> ('results', 'changed')
 		UNION ALL SELECT 'index ' || name FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL`)
-	shared := column(t, openOn(t, pgtest.Database(t)).asks.db, `SELECT table_name || '.' || column_name || ' ' ||
+	shared := column(t, openOn(t, pgtest.Database(t)).queryPool.db, `SELECT table_name || '.' || column_name || ' ' ||
 			CASE concat(data_type, collation_name) WHEN 'bigint' THEN 'INTEGER' WHEN 'textC' THEN 'TEXT'
 				WHEN 'bytea' THEN 'BLOB' WHEN 'double precision' THEN 'REAL' ELSE data_type END
 		FROM information_schema.columns

@@ -33,7 +33,7 @@ type station struct {
 	seq                  uint64
 }
 
-// image is a picture as it was truly taken.
+// image is an image as it was truly taken.
 type image struct {
 	serial, run, view, session, host string
 	verdict                          inspection.Verdict
@@ -164,15 +164,15 @@ func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind
 	s.must(err)
 }
 
-func (s *station) ask(serial string) inspection.Passage {
+func (s *station) ask(serial string) inspection.InterlockResult {
 	s.t.Helper()
 	key := storetest.Key(1)
 	p, err := s.store.LatestRun(background, key.Line, key.Station, serial)
 	if errors.Is(err, inspection.ErrNotFound) {
-		return inspection.MayPass(nil, inspection.PassageTerms{})
+		return inspection.MayPass(nil, inspection.InterlockTerms{})
 	}
 	s.must(err)
-	return inspection.MayPass(&p, inspection.PassageTerms{})
+	return inspection.MayPass(&p, inspection.InterlockTerms{})
 }
 
 func (s *station) want(yes bool, when string) {

@@ -17,8 +17,8 @@ type Amount struct {
 	Bytes int64
 }
 
-// Stats are sums over the data directory. Simulated results are in none but Simulated; their images are counted where
-// they take room, or should. With a shared database, results are those of all nodes and images this node's.
+// Stats are totals for the data directory. Simulated results count only in Simulated, and their images count unless
+// they were shed. With a shared database, results are those of all nodes and images are this node's.
 type Stats struct {
 	Results   map[inspection.Verdict]int64 // by effective verdict, without simulated ones
 	Simulated int64
@@ -35,13 +35,13 @@ type Stats struct {
 // sums reads what the database counts.
 func (s *Store) sums(ctx context.Context) (Stats, error) {
 	st := Stats{Results: map[inspection.Verdict]int64{}, Images: map[inspection.ImageState]Amount{}}
-	err := s.snapshot(ctx, s.own, func(q querier) error {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT image_node, simulated, verdict, image_state, results, bytes FROM tallies")
 		if err != nil {
 			return err
 		}
 		return each(rows, func() error {
-			var of side
+			var of origin
 			var v inspection.Verdict
 			var holder, name string
 			var n, bytes int64
@@ -49,9 +49,9 @@ func (s *Store) sums(ctx context.Context) (Stats, error) {
 				return err
 			}
 			switch of {
-			case sideLine:
+			case originLine:
 				st.Results[v] += n
-			case sideSimulated:
+			case originSimulated:
 				st.Simulated += n
 			}
 			if name == stateNone || holder != s.cfg.holder() {
@@ -61,8 +61,8 @@ func (s *Store) sums(ctx context.Context) (Stats, error) {
 			if err != nil {
 				return err
 			}
-			if of == sideSimulated && state == inspection.ImageShed {
-				return nil // never meant to be kept: among the line's it would look like a loss
+			if of == originSimulated && state == inspection.ImageShed {
+				return nil // shed by design; counting it would suggest a loss
 			}
 			a := st.Images[state]
 			st.Images[state] = Amount{a.Count + n, a.Bytes + bytes}
@@ -86,7 +86,7 @@ func (s *Store) databaseBytes() int64 {
 	return n
 }
 
-// Stats sums the data directory up. It reads a handful of rows, however many results there are.
+// Stats returns the totals. Its cost does not depend on the number of results.
 func (im *Images) Stats(ctx context.Context) (Stats, error) {
 	st, err := im.store.sums(ctx)
 	if err != nil {
@@ -103,18 +103,18 @@ func (im *Images) Stats(ctx context.Context) (Stats, error) {
 	if perDay, ok := im.growth.perDay(); ok {
 		st.GrowthPerDay = &perDay
 		if perDay > 0 {
-			room := st.FreeBytes - im.cfg.MinFree
+			space := st.FreeBytes - im.cfg.MinFree
 			if im.cfg.Budget > 0 {
-				room = min(room, im.cfg.Budget-st.Images[inspection.ImageKept].Bytes)
+				space = min(space, im.cfg.Budget-st.Images[inspection.ImageKept].Bytes)
 			}
-			days := float64(max(room, 0)) / float64(perDay)
+			days := float64(max(space, 0)) / float64(perDay)
 			st.DaysLeft = &days
 		}
 	}
 	return st, nil
 }
 
-// sample notes how much there is now, for the growth: all bytes that came, whatever retention gave up since.
+// sample adds a growth sample. It counts all bytes written, including those evicted since.
 func (im *Images) sample(now time.Time) {
 	im.growth.add(now, im.keptBytes.Load()+im.store.databaseBytes())
 }

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxEpochGap bounds how far the timeline jumps on the word of a wall clock. It is beyond any part's timeout.
+	// maxEpochGap bounds how far a wall clock can advance the timeline. It exceeds any part timeout.
 	maxEpochGap = 48 * time.Hour
 	// maxEpochs is how many epochs back an age is followed. An older image may have been taken at any time.
 	maxEpochs = 64
@@ -34,7 +34,7 @@ type clockSync struct {
 // epoch begins where no monotonic clock connects the timeline with its past, as after a restart.
 type epoch struct {
 	start inspection.Instant
-	gap   time.Duration // by which the timeline jumped to start. A wall clock said so: any other time may have passed.
+	gap   time.Duration // the jump to start, by the wall clock; the real gap is unknown
 	// bridged: this process ran through it, and its monotonic clock agrees with the jump.
 	bridged bool
 }
@@ -85,7 +85,7 @@ func (c *clockSync) placeEntry(e *inspection.Entry) inspection.CaptureTime {
 	return exact.place(inspection.Capture{Received: cmp.Or(e.Received, time.Now())})
 }
 
-// firstInstant is the least at which a new timeline begins: ages must have room before it, also on a PC in 1970.
+// firstInstant is the minimum start of a new timeline, so that ages can be subtracted even if the clock shows 1970.
 const firstInstant = inspection.Instant(1 << 50)
 
 // resumeTimeline goes on after the last instant that was recorded.
@@ -96,7 +96,7 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 	}
 	sync := &clockSync{local: time.Now()}
 	wall := s.cfg.Now()
-	err := s.snapshot(ctx, s.own, func(q querier) error {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		var last inspection.Instant
 		var lastWall time.Time
 		rows, err := q.QueryContext(ctx, "SELECT instant, wall FROM changes WHERE one = 1")

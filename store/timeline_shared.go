@@ -27,7 +27,7 @@ func (s *Store) sharedWall() time.Time {
 	return c.wall.Add(time.Since(c.local))
 }
 
-// clockSample is one look at the server's clock.
+// clockSample is one reading of the server's clock.
 type clockSample struct {
 	clockSync
 	server serverRow
@@ -37,7 +37,7 @@ type clockSample struct {
 func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
 	err = sharedSnapshot(ctx, s.leases, func(q querier) error {
 		before := time.Now()
-		err := together(q, func(q querier) (err error) {
+		err := readPipelined(q, func(q querier) (err error) {
 			c.server, err = readServer(ctx, q)
 			return err
 		}, func(q querier) (err error) {
@@ -72,7 +72,7 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 		}
 	}
 	c.bridge(known)
-	if known != nil { // an earlier look with a quicker round trip may still be the better one
+	if known != nil { // an earlier sample with a shorter round trip may be more precise
 		if at, slack := known.instant(c.local), known.slackAt(c.local); slack < c.slack && at.Sub(c.at).Abs() <= slack+c.slack {
 			c.at, c.slack, c.wall = at, slack, c.wall.Add(at.Sub(c.at))
 		}
@@ -81,7 +81,7 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 	return c.server, nil
 }
 
-// correction holds a sample against what this process knew, which is nil at its start.
+// correction compares a sample with the previous state, which is nil at the start.
 func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *epoch) {
 	if known == nil {
 		switch gap := c.at.Sub(c.newest); {
@@ -147,7 +147,7 @@ func (c *clockSync) epoch() inspection.Instant {
 	return c.epochs[0].start
 }
 
-// carry widens a capture time by the epochs that began after known, of which its node had not heard.
+// carry widens a capture time by the epochs that began after known, which its node had not seen.
 func (c *clockSync) carry(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
 	for _, e := range slices.Backward(c.epochs) {
 		// An epoch begins when the step is noticed, which is within a lease of it.

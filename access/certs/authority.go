@@ -20,35 +20,35 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Certificates hold from long ago, because a PC whose clock has no battery starts there.
-var since = time.Unix(0, 0).UTC()
+// notBefore is 1970, because a PC without a clock battery boots with that date.
+var notBefore = time.Unix(0, 0).UTC()
 
-// never is how X.509 writes that a certificate has no end (RFC 5280, 4.1.2.5).
-var never = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
+// noExpiry is how X.509 writes that a certificate has no end (RFC 5280, 4.1.2.5).
+var noExpiry = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 
-// written is when this package was. A clock that is behind has no battery: by it, a certificate of ten years would have
-// ended when the clock is set right.
-var written = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
+// earliestPlausible is the lower bound for the current time. With an unset clock, a new certificate would otherwise
+// expire as soon as the clock is corrected.
+var earliestPlausible = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
 
-// now is the time from which lives are counted.
+// now returns the time from which lifetimes are counted.
 func now() time.Time {
-	if t := time.Now().UTC(); t.After(written) {
+	if t := time.Now().UTC(); t.After(earliestPlausible) {
 		return t.Truncate(time.Second)
 	}
-	return written
+	return earliestPlausible
 }
 
 // An authority is a CA of this node.
 type authority struct {
 	key  *ecdsa.PrivateKey
 	cert *x509.Certificate
-	// bridges are for the time after a CA was replaced. Each says of one CA that another one trusts it, and ends when
-	// the old CA does: the old one signed the new one, for callers that know only the old one; the new one signed the
-	// old one, whose certificates callers have.
-	bridges []*x509.Certificate
+	// crossCerts link the old and the new CA during a rotation, and expire with the overlap. The old CA signs the new
+	// one for clients that trust only the old one. The new CA signs the old one so that existing client certificates
+	// stay valid.
+	crossCerts []*x509.Certificate
 }
 
-// openAuthority reads the CA, or makes it where there is none.
+// openAuthority reads the CA, or makes it if there is none.
 func (c Config) openAuthority() (*authority, error) {
 	if c.SharedCA != "" {
 		return openSharedAuthority(c.SharedCA)
@@ -70,9 +70,9 @@ func (c Config) openAuthority() (*authority, error) {
 		}
 		return a, a.save(path)
 	case err != nil:
-		return nil, fmt.Errorf("read the CA %s: %w: put it back from a backup, or remove its folder; then a new CA is made, and every credential file must be made anew", path, err)
+		return nil, fmt.Errorf("read the CA %s: %w: restore it from a backup, or remove its folder; then a new CA is made, and every credential file must be created again", path, err)
 	}
-	return &authority{key: key, cert: certs[0], bridges: certs[1:]}, nil
+	return &authority{key: key, cert: certs[0], crossCerts: certs[1:]}, nil
 }
 
 func newAuthority(node string) (*authority, error) {
@@ -82,17 +82,16 @@ func newAuthority(node string) (*authority, error) {
 	}
 	// Two CAs of one node need two names: programs look for a CA by its name.
 	name := fmt.Sprintf("Assay CA %s %.40s", rand.Text()[:8], node)
-	own := caTemplate(pkix.Name{CommonName: name}, never)
+	own := caTemplate(pkix.Name{CommonName: name}, noExpiry)
 	cert, err := sign(own, own, &key.PublicKey, key)
 	return &authority{key: key, cert: cert}, err
 }
 
 func (a *authority) save(path string) error {
-	return writePair(path, a.key, append([]*x509.Certificate{a.cert}, a.bridges...))
+	return writePair(path, a.key, append([]*x509.Certificate{a.cert}, a.crossCerts...))
 }
 
-// successor returns a new CA. This one is still trusted for a while, and leads those who know only this one to the new
-// one.
+// successor returns a new CA that is cross-signed with this one for the duration of overlap.
 func (a *authority) successor(node string, overlap time.Duration) (*authority, error) {
 	next, err := newAuthority(node)
 	if err != nil || overlap <= 0 {
@@ -107,47 +106,47 @@ func (a *authority) successor(node string, overlap time.Duration) (*authority, e
 	if err != nil {
 		return nil, err
 	}
-	next.bridges = append([]*x509.Certificate{forward, back}, a.current()...)
+	next.crossCerts = append([]*x509.Certificate{forward, back}, a.validCrossCerts()...)
 	return next, nil
 }
 
-// current returns the bridges that did not end.
-func (a *authority) current() (bridges []*x509.Certificate) {
-	for _, c := range a.bridges {
+// validCrossCerts returns the cross-certificates that have not expired.
+func (a *authority) validCrossCerts() (crossCerts []*x509.Certificate) {
+	for _, c := range a.crossCerts {
 		if time.Now().Before(c.NotAfter) {
-			bridges = append(bridges, c)
+			crossCerts = append(crossCerts, c)
 		}
 	}
-	return bridges
+	return crossCerts
 }
 
-// chain returns what is shown behind a certificate of this CA, so that who knows one of the CAs before it can follow:
-// the CA signed by the one before, that one signed by its own, and so on.
+// chain returns the intermediates to present to clients that trust an earlier CA: this CA signed by its predecessor,
+// and so on.
 func (a *authority) chain() (chain []*x509.Certificate) {
-	bridges, id := a.current(), a.cert.SubjectKeyId
+	crossCerts, id := a.validCrossCerts(), a.cert.SubjectKeyId
 	seen := map[string]bool{string(id): true}
 	for {
-		i := slices.IndexFunc(bridges, func(c *x509.Certificate) bool {
+		i := slices.IndexFunc(crossCerts, func(c *x509.Certificate) bool {
 			return bytes.Equal(c.SubjectKeyId, id) && !seen[string(c.AuthorityKeyId)]
 		})
 		if i < 0 {
 			return chain
 		}
-		chain, id = append(chain, bridges[i]), bridges[i].AuthorityKeyId
+		chain, id = append(chain, crossCerts[i]), crossCerts[i].AuthorityKeyId
 		seen[string(id)] = true
 	}
 }
 
 // issue makes a key and its certificate. With hosts, the certificate is a server's as well.
-func (a *authority) issue(p access.Principal, hosts []string, ends time.Time) (*ecdsa.PrivateKey, *x509.Certificate, error) {
+func (a *authority) issue(p access.Principal, hosts []string, notAfter time.Time) (*ecdsa.PrivateKey, *x509.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a key for %s: %w", p.Name, err)
 	}
 	t := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: fmt.Sprintf("%.64s", p.Name)}, // X.509 allows no more
-		NotBefore:             since,
-		NotAfter:              ends,
+		NotBefore:             notBefore,
+		NotAfter:              notAfter,
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,
@@ -167,12 +166,12 @@ func (a *authority) issue(p access.Principal, hosts []string, ends time.Time) (*
 	return key, cert, err
 }
 
-// caTemplate has no limit to the length of paths: each CA that replaces another one makes them longer by one.
-func caTemplate(name pkix.Name, ends time.Time) *x509.Certificate {
+// caTemplate sets no path length limit, because each CA rotation adds one to the path.
+func caTemplate(name pkix.Name, notAfter time.Time) *x509.Certificate {
 	return &x509.Certificate{
 		Subject:               name,
-		NotBefore:             since,
-		NotAfter:              ends,
+		NotBefore:             notBefore,
+		NotAfter:              notAfter,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		BasicConstraintsValid: true,
 		IsCA:                  true,
@@ -191,14 +190,14 @@ func sign(template, parent *x509.Certificate, public *ecdsa.PublicKey, by *ecdsa
 	return cert, nil
 }
 
-// caFile, nodeFile and issuedFile return the places in the folder.
+// caFile, nodeFile and issuedFile return paths in Dir.
 func (c Config) caFile() string     { return filepath.Join(c.Dir, "ca.pem") }
 func (c Config) nodeFile() string   { return filepath.Join(c.Dir, "node.pem") }
 func (c Config) issuedFile() string { return filepath.Join(c.Dir, "issued.json") }
 
 // Authority returns the CA with its private key, as PEM: what the other nodes of a cluster put in their Dir as ca.pem,
 // before they start.
-func (k *Keeper) Authority() ([]byte, error) {
+func (k *Manager) Authority() ([]byte, error) {
 	k.changing.Lock()
 	defer k.changing.Unlock()
 	text, err := os.ReadFile(k.cfg.caFile())
@@ -208,7 +207,7 @@ func (k *Keeper) Authority() ([]byte, error) {
 	return text, nil
 }
 
-// mkdir makes the folder for its owner alone.
+// mkdir creates Dir with access for its owner only.
 func (c Config) mkdir() error {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return fmt.Errorf("make the folder for certificates: %w: let the node's user write there, or set another data_dir", err)

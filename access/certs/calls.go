@@ -11,33 +11,33 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// serial writes a serial number as openssl does, but for capitals.
+// serial formats a serial number as openssl does, but in lower case.
 func serial(cert *x509.Certificate) string { return fmt.Sprintf("%x", cert.SerialNumber.Bytes()) }
 
-// admit returns ErrUnauthenticated where what a caller showed does not count now.
-func (k *Keeper) admit(shown []*x509.Certificate) error {
-	f := k.force.Load()
-	if err := f.verify(shown, x509.VerifyOptions{Roots: f.callers, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
+// verifyClient returns ErrUnauthenticated unless a client's certificate chain is currently valid.
+func (k *Manager) verifyClient(chain []*x509.Certificate) error {
+	f := k.state.Load()
+	if err := f.verify(chain, x509.VerifyOptions{Roots: f.clientCAs, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
 		return err
 	}
 	for _, c := range k.Issued() {
-		if c.Serial == serial(shown[0]) && !c.Revoked.IsZero() {
+		if c.Serial == serial(chain[0]) && !c.Revoked.IsZero() {
 			return fmt.Errorf("%w: the certificate of %s was revoked", inspection.ErrUnauthenticated, c.Name)
 		}
 	}
 	return nil
 }
 
-// caller is somebody who showed a certificate, on all his connections.
+// caller tracks one client certificate across all connections that use it.
 type caller struct {
-	shown []*x509.Certificate
-	valid context.Context
-	end   context.CancelCauseFunc
+	chain  []*x509.Certificate
+	valid  context.Context
+	cancel context.CancelCauseFunc
 }
 
-// Valid returns a context that ends, with the reason as its cause, when the certificate does by which a caller came:
-// when it expires, when it is revoked, or when its CA is trusted no more. Run must be running.
-func (k *Keeper) Valid(state tls.ConnectionState) context.Context {
+// Valid returns a context that is cancelled with a cause when the client's certificate expires, is revoked, or its CA
+// is no longer trusted. Run must be running.
+func (k *Manager) Valid(state tls.ConnectionState) context.Context {
 	if len(state.PeerCertificates) == 0 {
 		return context.Background()
 	}
@@ -45,25 +45,25 @@ func (k *Keeper) Valid(state tls.ConnectionState) context.Context {
 	k.mu.Lock()
 	c := k.calls[id]
 	if c == nil {
-		c = &caller{shown: state.PeerCertificates}
-		c.valid, c.end = context.WithCancelCause(context.Background())
+		c = &caller{chain: state.PeerCertificates}
+		c.valid, c.cancel = context.WithCancelCause(context.Background())
 		k.calls[id] = c
 	}
 	k.mu.Unlock()
-	if err := k.admit(c.shown); err != nil { // revoked since the handshake
-		c.end(err)
+	if err := k.verifyClient(c.chain); err != nil { // revoked since the handshake
+		c.cancel(err)
 	}
 	return c.valid
 }
 
-// sweep ends the calls whose certificate does not count any more.
-func (k *Keeper) sweep() {
+// sweep cancels the calls whose certificate is no longer valid.
+func (k *Manager) sweep() {
 	k.mu.Lock()
 	calls := maps.Clone(k.calls)
 	k.mu.Unlock()
 	for id, c := range calls {
-		if err := k.admit(c.shown); err != nil {
-			c.end(err)
+		if err := k.verifyClient(c.chain); err != nil {
+			c.cancel(err)
 			k.mu.Lock()
 			delete(k.calls, id)
 			k.mu.Unlock()

@@ -1,7 +1,7 @@
-// Package certs keeps the certificates of a node: those that the node shows, and those by which callers prove who they
-// are. It makes a CA and a certificate where the plant brings none, and takes the plant's own files as they are
-// renewed. It knows no listener and no call.
+// Package certs manages a node's server certificate and the client certificates of its callers. It creates a CA and a
+// certificate if the plant supplies none, and reloads the plant's files when they are renewed. It does not know
+// listeners or calls.
 //
 // Its folder holds ca.pem (the CA with its private key), node.pem (the node's certificate with its key) and issued.json
-// (who got a certificate of this CA). Each file is replaced as a whole.
+// (the certificates that this CA issued). Each file is replaced atomically.
 package certs

@@ -1,4 +1,4 @@
 package certs
 
 // Look does what Run does at each of its steps.
-func (k *Keeper) Look() { k.look() }
+func (k *Manager) Look() { k.poll() }

@@ -15,7 +15,7 @@ import (
 // hostName is a name as DNS and Windows have it: letters, digits, -, _ and dots.
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*$`)
 
-// hosts returns the names and addresses by which this machine may be called: its own, and those of more. Sorted.
+// hosts returns this machine's names and addresses together with more, sorted.
 func hosts(more []string) ([]string, error) {
 	all := []string{"localhost", "127.0.0.1", "::1"}
 	if name, err := os.Hostname(); err == nil && hostName.MatchString(name) {
@@ -26,7 +26,7 @@ func hosts(more []string) ([]string, error) {
 		return nil, fmt.Errorf("read this machine's addresses: %w", err)
 	}
 	for _, a := range addrs {
-		// An IPv6 address of one link holds only together with an interface, which a certificate cannot say.
+		// A link-local IPv6 address needs a zone, which a certificate cannot express.
 		if p, err := netip.ParsePrefix(a.String()); err == nil && (p.Addr().Is4() || !p.Addr().IsLinkLocalUnicast()) {
 			all = append(all, p.Addr().Unmap().String())
 		}
@@ -40,7 +40,7 @@ func hosts(more []string) ([]string, error) {
 	return slices.Compact(all), nil
 }
 
-// parseHosts brings names and addresses into the form of certificates.
+// parseHosts normalises names and addresses for use in a certificate.
 func parseHosts(hosts []string) ([]string, error) {
 	parsed := make([]string, 0, len(hosts))
 	for _, host := range hosts {

@@ -11,11 +11,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// scheme begins the names by which a certificate says whose it is:
+// scheme is that of the URI SAN which identifies a principal:
 // assay://ROLE/NAME?line=LINE&station=STATION&camera=CAMERA.
 const scheme = "assay"
 
-// uris returns the name of a principal as it stands in a certificate.
+// uris encodes a principal as a URI SAN.
 func uris(p access.Principal) []*url.URL {
 	limits := url.Values{}
 	for _, line := range p.Lines {
@@ -29,7 +29,7 @@ func uris(p access.Principal) []*url.URL {
 	return []*url.URL{{Scheme: scheme, Host: string(p.Role), Path: "/" + p.Name, RawQuery: limits.Encode()}}
 }
 
-// principal reads what uris wrote. A part that it does not know is an error, for it may be a limit.
+// principal is the inverse of uris. An unknown parameter is an error, because it may be a restriction.
 func principal(u *url.URL) (access.Principal, error) {
 	p := access.Principal{Name: strings.TrimPrefix(u.Path, "/"), Role: access.Role(u.Host)}
 	limits, err := url.ParseQuery(u.RawQuery)
@@ -54,8 +54,8 @@ func principal(u *url.URL) (access.Principal, error) {
 	return p, p.Validate()
 }
 
-// Identity returns whose certificate a caller showed and the TLS handshake verified. false: he showed none, or one that
-// has no name assay://ROLE/NAME, such as a person's badge. ErrUnauthenticated where such a name is wrong.
+// Identity returns the principal of a verified client certificate. It returns false if there is no certificate or it
+// has no assay://ROLE/NAME URI, such as an employee badge. A malformed URI gives ErrUnauthenticated.
 func Identity(state tls.ConnectionState) (access.Principal, bool, error) {
 	if len(state.VerifiedChains) == 0 || len(state.PeerCertificates) == 0 {
 		return access.Principal{}, false, nil

@@ -13,22 +13,22 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// endless is the life of a certificate that was given no end: longer than the machine that it is for.
-const endless = 50 * 365 * 24 * time.Hour
+// defaultLifetime applies if none is given. It exceeds the service life of any machine.
+const defaultLifetime = 50 * 365 * 24 * time.Hour
 
-// Issued is a certificate that this node's CA made for somebody.
+// Issued describes a certificate issued by this node's CA.
 type Issued struct {
 	access.Principal
 	Serial  string // hexadecimal
 	Created time.Time
 	Expires time.Time
-	Revoked time.Time // zero: it is not
+	Revoked time.Time // zero: not revoked
 }
 
 // kind is the kind of acts on certificates. An act is named after the serial number; its body is a record as JSON.
 const kind = "certificate"
 
-// record is how an Issued is kept.
+// record is the stored form of Issued.
 type record struct {
 	Name    string    `json:"name"` // assay://ROLE/NAME
 	Created time.Time `json:"created"`
@@ -36,7 +36,7 @@ type record struct {
 	Revoked time.Time `json:"revoked,omitzero"`
 }
 
-// entry is an Issued with the act that made it as it is.
+// entry is an Issued with its versioned record.
 type entry struct {
 	Issued
 	act inspection.Act
@@ -59,8 +59,8 @@ func newEntry(a inspection.Act) (entry, error) {
 	return e, nil
 }
 
-// decide returns the entry after the node's decision about a certificate.
-func (k *Keeper) decide(before entry, now Issued) (entry, error) {
+// nextEntry returns the next version of a certificate's entry.
+func (k *Manager) nextEntry(before entry, now Issued) (entry, error) {
 	body, err := json.Marshal(record{Name: uris(now.Principal)[0].String(), Created: now.Created, Expires: now.Expires, Revoked: now.Revoked})
 	if err != nil {
 		return entry{}, fmt.Errorf("record certificate %s: %w", now.Serial, err)
@@ -68,48 +68,47 @@ func (k *Keeper) decide(before entry, now Issued) (entry, error) {
 	return entry{now, inspection.Act{Kind: kind, Name: now.Serial, Count: before.act.Count + 1, By: k.cfg.Node, At: time.Now().UTC().Truncate(time.Microsecond), Body: body}}, nil
 }
 
-// Issue makes a certificate that says who its holder is, and its private key, both as PEM. Nobody can ask for the key
-// again. It ends after life; where that is 0, after 50 years. hosts are names and addresses by which its holder is
-// called: another node, which is a server too. Who has a certificate may have another one, so that the first is used
-// until the second is in place.
-func (k *Keeper) Issue(name access.Principal, life time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error) {
+// Issue creates a certificate for a principal and its private key, both as PEM. The key cannot be retrieved later. A
+// lifetime of 0 means 50 years. hosts are server names and addresses, allowed only for a node. A principal may have
+// several certificates, so that it can rotate them.
+func (k *Manager) Issue(name access.Principal, lifetime time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error) {
 	if err := name.Validate(); err != nil {
 		return nil, nil, err
 	}
-	if life < 0 {
-		return nil, nil, fmt.Errorf("%w: the certificate would end before it begins: give a life of more than 0, or 0 for 50 years", inspection.ErrInvalid)
+	if lifetime < 0 {
+		return nil, nil, fmt.Errorf("%w: the certificate would already be expired: give a lifetime of more than 0, or 0 for 50 years", inspection.ErrInvalid)
 	}
 	if hosts, err = parseHosts(hosts); err != nil {
 		return nil, nil, err
 	}
 	if len(hosts) > 0 && name.Role != access.Node {
-		return nil, nil, fmt.Errorf("%w: hosts are for the role node: nobody calls a %s", inspection.ErrInvalid, name.Role)
+		return nil, nil, fmt.Errorf("%w: hosts are for the role node: a %s is not a server", inspection.ErrInvalid, name.Role)
 	}
-	if life == 0 {
-		life = endless
+	if lifetime == 0 {
+		lifetime = defaultLifetime
 	}
 	k.changing.Lock()
 	defer k.changing.Unlock()
 	created := now()
-	key, cert, err := k.ca.issue(name, hosts, created.Add(life))
+	key, cert, err := k.ca.issue(name, hosts, created.Add(lifetime))
 	if err != nil {
 		return nil, nil, err
 	}
 	if certPEM, keyPEM, err = encodePair(key, cert); err != nil {
 		return nil, nil, err
 	}
-	fresh, err := k.decide(entry{}, Issued{Principal: name, Serial: serial(cert), Created: created, Expires: cert.NotAfter})
+	fresh, err := k.nextEntry(entry{}, Issued{Principal: name, Serial: serial(cert), Created: created, Expires: cert.NotAfter})
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := k.register(append(k.entries(), fresh)); err != nil { // first, or it could not be revoked
+	if err := k.saveIssued(append(k.entries(), fresh)); err != nil { // an unrecorded one could not be revoked
 		return nil, nil, err
 	}
 	return certPEM, keyPEM, nil
 }
 
 // Issued returns the certificates that this node's CA made, the oldest first.
-func (k *Keeper) Issued() []Issued {
+func (k *Manager) Issued() []Issued {
 	entries := k.entries()
 	issued := make([]Issued, len(entries))
 	for i, e := range entries {
@@ -118,15 +117,15 @@ func (k *Keeper) Issued() []Issued {
 	return issued
 }
 
-func (k *Keeper) entries() []entry {
+func (k *Manager) entries() []entry {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Clone(k.issued)
 }
 
-// Revoke ends certificates, and the calls that go by them: the one with that serial number, or all of the principal
-// with that name. ErrNotFound where this node's CA made none such.
-func (k *Keeper) Revoke(which string) error {
+// Revoke revokes the certificate with the given serial number, or all certificates of the principal with that name, and
+// cancels their calls. It returns ErrNotFound if this node's CA issued none.
+func (k *Manager) Revoke(which string) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
 	found := false
@@ -144,8 +143,8 @@ func (k *Keeper) Revoke(which string) error {
 	return err
 }
 
-// endIssued notes that all certificates end at a time at the latest.
-func (k *Keeper) endIssued(at time.Time) error {
+// capExpiry records that all issued certificates expire no later than at.
+func (k *Manager) capExpiry(at time.Time) error {
 	return k.change(func(c *Issued) {
 		if at.Before(c.Expires) {
 			c.Expires = at
@@ -153,8 +152,8 @@ func (k *Keeper) endIssued(at time.Time) error {
 	})
 }
 
-// change lets do change certificates, and records what it did. changing is held.
-func (k *Keeper) change(do func(*Issued)) error {
+// change applies do to each certificate and saves the changes. The caller holds changing.
+func (k *Manager) change(do func(*Issued)) error {
 	entries, changed := k.entries(), false
 	for i, before := range entries {
 		now := before.Issued
@@ -162,7 +161,7 @@ func (k *Keeper) change(do func(*Issued)) error {
 		if now.Expires.Equal(before.Expires) && now.Revoked.Equal(before.Revoked) {
 			continue
 		}
-		after, err := k.decide(before, now)
+		after, err := k.nextEntry(before, now)
 		if err != nil {
 			return err
 		}
@@ -171,11 +170,11 @@ func (k *Keeper) change(do func(*Issued)) error {
 	if !changed {
 		return nil
 	}
-	return k.register(entries)
+	return k.saveIssued(entries)
 }
 
-// Acts returns what was decided about certificates, for other nodes with the same CA to learn.
-func (k *Keeper) Acts() []inspection.Act {
+// Acts returns the certificate records, for synchronisation with nodes that share the CA.
+func (k *Manager) Acts() []inspection.Act {
 	entries := k.entries()
 	acts := make([]inspection.Act, len(entries))
 	for i, e := range entries {
@@ -184,9 +183,8 @@ func (k *Keeper) Acts() []inspection.Act {
 	return acts
 }
 
-// Learn puts in force what other nodes decided about certificates, where it supersedes what is known here. Acts on
-// other things are passed over.
-func (k *Keeper) Learn(_ context.Context, acts []inspection.Act) error {
+// Merge applies the certificate records from other nodes that supersede the local ones. It ignores other kinds.
+func (k *Manager) Merge(_ context.Context, acts []inspection.Act) error {
 	k.changing.Lock()
 	defer k.changing.Unlock()
 	entries, changed := k.entries(), false
@@ -209,5 +207,5 @@ func (k *Keeper) Learn(_ context.Context, acts []inspection.Act) error {
 		return nil
 	}
 	defer k.sweep()
-	return k.register(entries)
+	return k.saveIssued(entries)
 }

@@ -83,7 +83,7 @@ func TestNodesKnowEachOther(t *testing.T) {
 	f.write("tls.key", keyPEM)
 	f.write("ca.crt", k.Trust())
 	k3 := open(t, f.want) // has the first one's certificate, and not the key of its CA
-	for _, call := range [][2]*certs.Keeper{{k, k3}, {k3, k}} {
+	for _, call := range [][2]*certs.Manager{{k, k3}, {k3, k}} {
 		state, serverErr, clientErr := shake(t, call[0].Server(), call[1].Client("n1", "127.0.0.1"))
 		if who, found, err := certs.Identity(state); serverErr != nil || clientErr != nil || err != nil || !found || who.Role != access.Node {
 			t.Errorf("got %+v, %v, %v, %v; want a node that knows a node", who, serverErr, clientErr, err)
@@ -123,7 +123,7 @@ func TestRevokedCertificateIsRefused(t *testing.T) {
 	if k.Valid(state).Err() == nil {
 		t.Error("a call that begins on an old connection is let in after its certificate was revoked")
 	}
-	for when, k := range map[string]*certs.Keeper{"at once": k, "after a restart": open(t, certs.Config{Dir: dir})} {
+	for when, k := range map[string]*certs.Manager{"at once": k, "after a restart": open(t, certs.Config{Dir: dir})} {
 		if _, serverErr, _ := shake(t, k.Server(), client); serverErr == nil || !strings.Contains(serverErr.Error(), "revoked") {
 			t.Errorf("%s: got %v, want an error that says that it was revoked", when, serverErr)
 		}
@@ -164,16 +164,16 @@ func TestNodesLearnOfRevocations(t *testing.T) {
 	if err := k1.Revoke("top"); err != nil {
 		t.Fatal(err)
 	}
-	if err := k2.Learn(t.Context(), append(k1.Acts(), inspection.Act{Kind: "key", Name: "top", Count: 9})); err != nil {
+	if err := k2.Merge(t.Context(), append(k1.Acts(), inspection.Act{Kind: "key", Name: "top", Count: 9})); err != nil {
 		t.Fatal(err)
 	}
 	if valid.Err() == nil {
 		t.Error("a call goes on at another node after its certificate was revoked")
 	}
-	if err := k2.Learn(t.Context(), old); err != nil { // what is older changes nothing
+	if err := k2.Merge(t.Context(), old); err != nil { // what is older changes nothing
 		t.Fatal(err)
 	}
-	for when, k := range map[string]*certs.Keeper{"at once": k2, "after a restart": open(t, certs.Config{Dir: dir, Node: "n2"})} {
+	for when, k := range map[string]*certs.Manager{"at once": k2, "after a restart": open(t, certs.Config{Dir: dir, Node: "n2"})} {
 		if _, serverErr, _ := shake(t, k.Server(), knowing(t, k1.Trust(), top)); serverErr == nil {
 			t.Errorf("%s: a certificate that another node revoked is let in", when)
 		}

@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func open(t *testing.T, cfg certs.Config) *certs.Keeper {
+func open(t *testing.T, cfg certs.Config) *certs.Manager {
 	t.Helper()
 	if cfg.Node == "" {
 		cfg.Node = "n1"
@@ -29,7 +29,7 @@ func open(t *testing.T, cfg certs.Config) *certs.Keeper {
 }
 
 // issue returns a certificate of p as a client shows it.
-func issue(t *testing.T, k *certs.Keeper, p access.Principal, hosts ...string) *tls.Certificate {
+func issue(t *testing.T, k *certs.Manager, p access.Principal, hosts ...string) *tls.Certificate {
 	t.Helper()
 	certPEM, keyPEM, err := k.Issue(p, 0, hosts...)
 	if err != nil {

@@ -87,15 +87,14 @@ func decode(text []byte) (certs []*x509.Certificate, err error) {
 		}
 		certs = append(certs, c)
 	}
-	// Vault prints certificates without a line's end. Of such that were put together, some would be left out in
-	// silence.
+	// Vault prints certificates without a final newline. pem.Decode silently skips some of them once concatenated.
 	if n := bytes.Count(text, []byte("-----BEGIN CERTIFICATE-----")); n > len(certs) {
-		return nil, fmt.Errorf("only %d of %d certificates can be read: let each -----BEGIN and -----END stand on a line of its own", len(certs), n)
+		return nil, fmt.Errorf("only %d of %d certificates can be read: put each -----BEGIN and -----END on a line of its own", len(certs), n)
 	}
 	return certs, nil
 }
 
-// writeFile replaces a file as a whole, for its owner alone, so that it is on disk when this returns.
+// writeFile replaces a file atomically and durably, with mode 0600.
 func writeFile(path string, text []byte) error {
 	fresh, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*") // 0600
 	if err != nil {

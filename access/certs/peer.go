@@ -14,12 +14,12 @@ import (
 // Client returns the configuration for calling the node of that name at host, a name or an address without a port.
 // This node presents its own certificate. The handshake fails with ErrUnauthenticated unless the other side's is valid
 // for host, names assay://node/NAME, and would also be accepted from a caller.
-func (k *Keeper) Client(node, host string) *tls.Config {
+func (k *Manager) Client(node, host string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		ServerName: host,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return k.force.Load().shown, nil
+			return k.state.Load().cert, nil
 		},
 		// The built-in verification has a fixed list of CAs. VerifyConnection uses the current ones.
 		InsecureSkipVerify: true,
@@ -29,12 +29,12 @@ func (k *Keeper) Client(node, host string) *tls.Config {
 	}
 }
 
-func (k *Keeper) verifyNode(chain []*x509.Certificate, node, host string) error {
+func (k *Manager) verifyNode(chain []*x509.Certificate, node, host string) error {
 	if host == "" {
 		return errors.New("call another node by its name or address: its certificate is checked for it")
 	}
-	f := k.force.Load()
-	if err := f.verify(chain, x509.VerifyOptions{Roots: f.callers, DNSName: host}); err != nil {
+	f := k.state.Load()
+	if err := f.verify(chain, x509.VerifyOptions{Roots: f.clientCAs, DNSName: host}); err != nil {
 		return err
 	}
 	// A plant's CA also signs for printers and web servers. Only this name makes a node.
@@ -45,5 +45,5 @@ func (k *Keeper) verifyNode(chain []*x509.Certificate, node, host string) error 
 	if who.Role != access.Node || who.Name != node {
 		return fmt.Errorf("%w: its certificate has the URI names %v, not assay://node/%s", inspection.ErrUnauthenticated, chain[0].URIs, node)
 	}
-	return k.admit(chain)
+	return k.verifyClient(chain)
 }

@@ -41,10 +41,10 @@ func TestCalledNodeProvesItsName(t *testing.T) {
 
 func TestSharedCA(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "assay", "local-ca.pem")
-	start := func() (*certs.Keeper, error) {
+	start := func() (*certs.Manager, error) {
 		return certs.Open(certs.Config{Dir: t.TempDir(), Node: "n", SharedCA: ca}, slog.New(slog.DiscardHandler))
 	}
-	nodes, errs := make([]*certs.Keeper, 4), make([]error, 4)
+	nodes, errs := make([]*certs.Manager, 4), make([]error, 4)
 	var starts sync.WaitGroup
 	for i := range nodes {
 		starts.Go(func() { nodes[i], errs[i] = start() })

@@ -21,7 +21,7 @@ func (c Config) minVersion() uint16 {
 }
 
 // explainOldTLS logs the remedy for a client without TLS 1.3, at most once a minute. The client sees only an alert.
-func (k *Keeper) explainOldTLS(hello *tls.ClientHelloInfo) {
+func (k *Manager) explainOldTLS(hello *tls.ClientHelloInfo) {
 	if k.cfg.AllowTLS12 || slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
 		return
 	}

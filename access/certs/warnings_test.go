@@ -24,7 +24,7 @@ func TestEndsSoon(t *testing.T) {
 		{"ended", day, -time.Hour, true},
 	} {
 		end := time.Now().Add(tc.left)
-		if got := endsSoon(&x509.Certificate{NotBefore: end.Add(-tc.life), NotAfter: end}); got != tc.soon {
+		if got := expiresSoon(&x509.Certificate{NotBefore: end.Add(-tc.life), NotAfter: end}); got != tc.soon {
 			t.Errorf("%s, %v before its end: got %v, want %v", tc.name, tc.left, got, tc.soon)
 		}
 	}

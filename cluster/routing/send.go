@@ -53,7 +53,7 @@ func (r *Router) send(ctx context.Context, job inspection.Job, t *route) (inspec
 				return o.judgement, nil
 			}
 			if o.local {
-				if last = o.err; inspection.ReasonFor(last).Rules() {
+				if last = o.err; inspection.ReasonFor(last).DecidedByRule() {
 					return inspection.Judgement{}, last // the frame is at fault, wherever it is judged
 				}
 			} else if !here {

@@ -18,7 +18,7 @@ func (a *app) wordTable(result *assayv1.Result) error {
 		return nil
 	}
 	standing := map[string]bool{}
-	for _, d := range inspection.Standing(r.Dispositions) {
+	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
 		standing[d.ID] = true
 	}
 	fmt.Fprintln(a.Out, "\nWords:")

@@ -219,7 +219,7 @@ func checkVerdict(r *row, o camera.Outcome) (problems []string) {
 	if !o.Recorded || o.Dropped {
 		wrong("recorded, and the camera was not told so (recorded=%t, dropped=%t, %v)", o.Recorded, o.Dropped, o.Err)
 	}
-	if o.Verdict.MoreCareful(r.effective) {
+	if o.Verdict.StricterThan(r.effective) {
 		wrong("effective verdict %s is milder than the %s that the line acted on", r.effective, o.Verdict)
 	}
 	return problems

@@ -22,7 +22,7 @@ func (d *draft) classes() {
 	d.recipe.Classes = map[string]inspection.ClassRule{}
 	for _, label := range o.keys {
 		if err := inspection.ValidName("label", label); err != nil || label == "" {
-			d.fail(o.at(label), o.name(clip(label)), "write the label as the model's manifest does", "it is no label")
+			d.fail(o.at(label), o.name(clip(label)), "write the label as the model's manifest does", "it is not a valid label")
 			continue
 		}
 		d.recipe.Classes[label] = d.class(o.at(label), o.name(label))
@@ -52,8 +52,7 @@ func (d *draft) class(n *yaml.Node, path string) inspection.ClassRule {
 	return c
 }
 
-// thresholds reads review_at and reject_at. A class that is ignored needs none; without review_at there is no band in
-// which a person looks.
+// thresholds reads review_at and reject_at. An ignored class needs neither. Without review_at there is no REVIEW band.
 func (d *draft) thresholds(o object, c *inspection.ClassRule) {
 	if o.node.Kind != yaml.MappingNode || (c.Ignore && !o.has("review_at") && !o.has("reject_at")) {
 		return
@@ -79,7 +78,7 @@ func (d *draft) thresholds(o object, c *inspection.ClassRule) {
 	}
 }
 
-// needScale reports views for which a size in millimetres cannot be told.
+// needScale reports the views that lack the px_per_mm which min_size_mm needs.
 func (d *draft) needScale(o object) {
 	const remedy = "state px_per_mm, or use min_size_px"
 	if len(d.recipe.PxPerMM) == 0 {
@@ -97,7 +96,7 @@ func (d *draft) labels(o object) map[string]string {
 	out := map[string]string{}
 	for _, tag := range o.keys {
 		if !languageTag.MatchString(tag) {
-			d.fail(o.at(tag), o.name(clip(tag)), "write a language tag, as in en or zh-CN", "%q is no language tag", clip(tag))
+			d.fail(o.at(tag), o.name(clip(tag)), "write a language tag, as in en or zh-CN", "%q is not a language tag", clip(tag))
 			continue
 		}
 		out[tag] = o.text(tag)

@@ -1,7 +1,6 @@
-// Package recipe turns a recipe's YAML and its template pictures into an *inspection.Recipe: it parses, validates with
-// every fault named by line, field and remedy, computes the digest, and keeps a folder of recipe files in force while
-// they are edited.
+// Package recipe parses a recipe's YAML and template images into an *inspection.Recipe. It reports every error with
+// line, field and remedy, computes the digest, and hot-reloads a folder of recipe files.
 //
-// It does not know how a recipe rules (that is inspection.Recipe.Judge), where revisions are stored (Revisions is its
-// hook), which models exist, or what is inside a picture beyond its first bytes.
+// It does not apply recipes (see inspection.Recipe.Judge), store revisions (see Revisions), know which models exist, or
+// decode images.
 package recipe

@@ -11,7 +11,7 @@ import (
 
 // Error is one fault of a recipe. It is an inspection.ErrInvalid.
 type Error struct {
-	Source  string // the file, or what Parse was told
+	Source  string // the file name, or the source passed to Parse
 	Line    int    // from 1; 0 where the fault lies outside the YAML
 	Column  int    // from 1
 	Field   string // as in classes.short.review_at or regions[2].polygon
@@ -44,7 +44,7 @@ func (e *Error) Unwrap() error { return inspection.ErrInvalid }
 // Errors are all faults of one recipe, by line.
 type Errors []*Error
 
-// Error writes one fault a line.
+// Error returns one error per line.
 func (es Errors) Error() string {
 	lines := make([]string, len(es))
 	for i, e := range es {

@@ -11,24 +11,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// file is what the scans remember of one recipe file.
-type file struct {
-	seen    stamp  // at the scan before
-	settled bool   // what it said then was read after it had been quiet
-	name    string // the recipe that it states, as last taken
-	folder  string // its reference folder, as last read
-	fault   string
-	rival   string // the file that states the recipe claim, which this one would state too
-	claim   string
-	proved  int // template whose content is looked at next, by its place among the recipe's
+// fileState is what the scans remember of one recipe file.
+type fileState struct {
+	seen         stamp  // at the previous scan
+	settled      bool   // it was read after a scan interval without changes
+	name         string // the recipe last loaded from it
+	folder       string // its reference folder, as last read
+	fault        string
+	conflictFile string // another file that already defines the recipe conflictName
+	conflictName string
+	nextTemplate int // index of the template to verify next
 }
 
-// stamp changes when a recipe's text does, and when its templates do as far as names, sizes and times can tell: see
-// changed.
+// stamp is a hash of a recipe's text and of its templates' names, sizes and times. See also changed.
 type stamp [sha256.Size]byte
 
-// stampOf takes the stamp of a recipe file and of the pictures of its reference folder (none when empty). What cannot
-// be looked at is a state like any other: reading it will say why.
+// stampOf hashes a recipe file and its reference folder, which may be empty. I/O errors are hashed too; loading the
+// recipe reports them.
 func stampOf(path, folder string) stamp {
 	h := sha256.New()
 	add := func(info os.FileInfo, err error) {
@@ -45,11 +44,11 @@ func stampOf(path, folder string) stamp {
 		write(h, string(text)) // systems with fixed dates (Nix, OSTree, image layers) change a file and not its time
 	}
 	if folder != "" {
-		root, pictures, err := openFolder(filepath.Dir(path), folder)
+		root, images, err := openFolder(filepath.Dir(path), folder)
 		if err != nil {
 			write(h, err.Error())
 		} else {
-			for _, p := range pictures {
+			for _, p := range images {
 				write(h, p)
 				add(root.Stat(p))
 			}
@@ -61,16 +60,15 @@ func stampOf(path, folder string) stamp {
 	return stamp(h.Sum(nil))
 }
 
-// provedBytes is how much of a recipe's templates is read at one scan to see whether their content changed. Most have
-// less; larger sets are read in turn.
-const provedBytes = 4 << 20
+// verifyBytesPerScan limits the template bytes that one scan rereads per recipe to detect changes. Larger sets take
+// several scans.
+const verifyBytesPerScan = 4 << 20
 
-// changed reports whether a template of r has another content than when r was read. It looks at some of them, and the
-// next time at others.
-func (s *file) changed(r *inspection.Recipe) bool {
+// changed reports whether the content of a template differs from r. Successive calls check the templates round-robin.
+func (s *fileState) changed(r *inspection.Recipe) bool {
 	templates := Templates(r)
-	for read, n := 0, 0; n < len(templates) && read < provedBytes; n++ {
-		t := templates[s.proved%len(templates)]
+	for read, n := 0, 0; n < len(templates) && read < verifyBytesPerScan; n++ {
+		t := templates[s.nextTemplate%len(templates)]
 		data, err := os.ReadFile(t.Path)
 		if err != nil {
 			return true // reading the recipe will say why
@@ -79,7 +77,7 @@ func (s *file) changed(r *inspection.Recipe) bool {
 			return true
 		}
 		read += len(data)
-		s.proved++
+		s.nextTemplate++
 	}
 	return false
 }

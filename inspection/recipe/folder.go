@@ -16,52 +16,50 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Revisions keeps every revision of every recipe; the store does. Import records the content under its digest and
-// returns the number of the recipe's revision with that content, from 1: the newest one's where the digest is the
-// newest one's (so that importing twice changes nothing), else a new number. It does not keep the slices.
+// Revisions stores all recipe revisions. Import returns the latest revision number if its digest matches, and otherwise
+// records a new revision. Numbers start at 1. It must not retain the slices.
 type Revisions interface {
 	Import(ctx context.Context, name, digest string, yaml []byte, templates []inspection.Template) (revision int, err error)
 }
 
-// Folder keeps the recipes of a directory of YAML files in force. Each Scan looks for files that changed. A changed
-// file is read once it has been quiet from one scan to the next, for half a file can be a valid recipe; at the first
-// scan every file is read at once. A file with a fault keeps the revision before it in force, and so does one that was
-// removed: both stand in Status and are logged once.
+// Folder hot-reloads the recipes in a directory of YAML files. The first Scan reads all files. After that, a changed
+// file is read only when it stayed the same between two scans, because a half-written file can be a valid recipe. If a
+// file is invalid or removed, its previous revision stays active; Status shows this and it is logged once.
 //
-// One goroutine scans; Recipe, Recipes and Status may be called from any.
+// Only one goroutine may scan. Recipe, Recipes and Status are safe for concurrent use.
 type Folder struct {
 	dir       string
 	revisions Revisions
 	log       *slog.Logger
 
-	scanned bool             // there was a first scan; like files, the scanning goroutine's own
-	files   map[string]*file // by name within dir
+	scanned bool                  // the first scan is done; like files, only for the scanning goroutine
+	files   map[string]*fileState // by name within dir
 
 	mu     sync.RWMutex // guards what follows
-	held   map[string]held
+	active map[string]activeRecipe
 	status []Status
 }
 
-// held is a recipe in force and the file that states it.
-type held struct {
+// activeRecipe is a loaded recipe and the file that defines it.
+type activeRecipe struct {
 	recipe *inspection.Recipe
 	file   string
 }
 
-// Change is a recipe that came into force.
+// Change is a recipe that became active.
 type Change struct {
 	File   string // within the directory
 	Recipe *inspection.Recipe
 }
 
-// Status says how one file, or a recipe in force whose file is gone, stands.
+// Status describes one file, or an active recipe whose file was removed.
 type Status struct {
 	File     string // within the directory
-	Name     string // the recipe in force from it, empty where there never was one
+	Name     string // its active recipe; empty if it never loaded
 	Revision int    // of that recipe
 	Digest   string // of that recipe
-	Error    string // why what the file says now is not in force; empty where it is
-	Removed  bool   // no file states the recipe any more; it stays in force as it was
+	Error    string // why the current content is not active; empty if it is
+	Removed  bool   // no file defines the recipe any more; it stays active
 }
 
 // OpenFolder prepares a directory of recipes. Nothing is read before the first Scan.
@@ -74,40 +72,40 @@ func OpenFolder(dir string, revisions Revisions, log *slog.Logger) (*Folder, err
 		return nil, fmt.Errorf("open recipe folder: %w", err)
 	}
 	if !info.IsDir() {
-		return nil, fmt.Errorf("open recipe folder: %w: %s is no directory: name the directory that holds the recipe files", inspection.ErrInvalid, dir)
+		return nil, fmt.Errorf("open recipe folder: %w: %s is not a directory: name the directory that holds the recipe files", inspection.ErrInvalid, dir)
 	}
-	return &Folder{dir: dir, revisions: revisions, log: log, files: map[string]*file{}, held: map[string]held{}}, nil
+	return &Folder{dir: dir, revisions: revisions, log: log, files: map[string]*fileState{}, active: map[string]activeRecipe{}}, nil
 }
 
-// Recipe returns the recipe in force under a name.
+// Recipe returns the active recipe with the given name.
 func (f *Folder) Recipe(name string) (*inspection.Recipe, bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	h, ok := f.held[name]
+	h, ok := f.active[name]
 	return h.recipe, ok
 }
 
-// Recipes returns the recipes in force, by name.
+// Recipes returns the active recipes, sorted by name.
 func (f *Folder) Recipes() []*inspection.Recipe {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	out := make([]*inspection.Recipe, 0, len(f.held))
-	for _, h := range f.held {
+	out := make([]*inspection.Recipe, 0, len(f.active))
+	for _, h := range f.active {
 		out = append(out, h.recipe)
 	}
 	slices.SortFunc(out, func(a, b *inspection.Recipe) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
-// Status returns how every file and every recipe in force stood after the last scan, by file.
+// Status returns the state of all files and active recipes after the last scan, sorted by file.
 func (f *Folder) Status() []Status {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return slices.Clone(f.status)
 }
 
-// Watch scans every interval until ctx ends and yields what came into force, never an empty slice. A directory that
-// cannot be read is logged when it begins and tried again.
+// Watch scans periodically until ctx ends and yields the activated recipes, never an empty slice. An unreadable
+// directory is logged once and retried.
 func (f *Folder) Watch(ctx context.Context, every time.Duration) iter.Seq[[]Change] {
 	return func(yield func([]Change) bool) {
 		ticker := time.NewTicker(every)
@@ -119,7 +117,7 @@ func (f *Folder) Watch(ctx context.Context, every time.Duration) iter.Seq[[]Chan
 			}
 			if text := errorText(err); text != last {
 				if last = text; err != nil {
-					f.log.Error("recipe folder cannot be read; all recipes stay in force as they are", "dir", f.dir, "error", err)
+					f.log.Error("recipe folder cannot be read; the loaded recipes stay active", "dir", f.dir, "error", err)
 				}
 			}
 			if len(changes) > 0 && !yield(changes) {
@@ -134,8 +132,8 @@ func (f *Folder) Watch(ctx context.Context, every time.Duration) iter.Seq[[]Chan
 	}
 }
 
-// Scan looks at the directory once and returns what came into force, in the order of the files' names. Its error speaks
-// of the directory, or of ctx; a fault of one file stands in Status.
+// Scan checks the directory once and returns the activated recipes, sorted by file name. Its error concerns the
+// directory or ctx. Errors in single files appear in Status.
 func (f *Folder) Scan(ctx context.Context) ([]Change, error) {
 	names, err := f.list()
 	if err != nil {
@@ -151,7 +149,7 @@ func (f *Folder) Scan(ctx context.Context) ([]Change, error) {
 		if err := ctx.Err(); err != nil {
 			return changes, fmt.Errorf("scan recipe folder %s: %w", f.dir, err)
 		}
-		if r := f.look(ctx, name); r != nil {
+		if r := f.scanFile(ctx, name); r != nil {
 			changes = append(changes, Change{File: name, Recipe: r})
 		}
 	}
@@ -160,14 +158,14 @@ func (f *Folder) Scan(ctx context.Context) ([]Change, error) {
 	return changes, nil
 }
 
-// Withdraw takes a recipe whose file was removed out of force, as if there had never been one: a file that states it
-// again brings it back. One that a file states stays. It is the scanning goroutine's to call.
+// Withdraw deactivates a recipe whose file was removed. It has no effect while a file defines the recipe, and a new
+// file reactivates it. Only the scanning goroutine may call it.
 func (f *Folder) Withdraw(recipe string) {
-	if h, ok := f.holds(recipe); !ok || f.states(h.file, recipe) {
+	if h, ok := f.lookup(recipe); !ok || f.defines(h.file, recipe) {
 		return
 	}
 	f.mu.Lock()
-	delete(f.held, recipe)
+	delete(f.active, recipe)
 	f.mu.Unlock()
 	f.publish()
 }
@@ -190,16 +188,16 @@ func (f *Folder) list() ([]string, error) {
 // forget drops a file that is gone; its recipe stays.
 func (f *Folder) forget(name string) {
 	if recipe := f.files[name].name; recipe != "" {
-		f.log.Warn("recipe file was removed; its recipe stays in force as it was", "file", name, "recipe", recipe)
+		f.log.Warn("recipe file was removed; its recipe stays active", "file", name, "recipe", recipe)
 	}
 	delete(f.files, name)
 }
 
-// look reads a file if it changed and is quiet, and returns its recipe if that came into force.
-func (f *Folder) look(ctx context.Context, name string) *inspection.Recipe {
+// scanFile reads a file that changed and is now stable. It returns the recipe if that became active.
+func (f *Folder) scanFile(ctx context.Context, name string) *inspection.Recipe {
 	state := f.files[name]
 	if state == nil {
-		state = &file{}
+		state = &fileState{}
 		f.files[name] = state
 	}
 	path := filepath.Join(f.dir, name)
@@ -210,108 +208,108 @@ func (f *Folder) look(ctx context.Context, name string) *inspection.Recipe {
 	case f.scanned && !quiet:
 		state.settled = false
 		return nil
-	case state.settled && (state.rival == "" || f.states(state.rival, state.claim)) && !f.stale(name, state):
+	case state.settled && (state.conflictFile == "" || f.defines(state.conflictFile, state.conflictName)) && !f.stale(name, state):
 		return nil
 	}
-	// A first scan reads files that may be written to this very moment: the next one reads them again.
+	// The first scan may read a file that is being written, so the next scan reads it again.
 	state.settled = f.scanned
 	r, data, folder, err := load(path)
 	if err != nil && folder == "" {
-		folder = state.folder // a file that cannot be read says nothing of it
+		folder = state.folder // keep watching the previous folder
 	}
 	if folder != state.folder {
 		state.folder, state.settled = folder, false
 	}
 	if f.scanned && stampOf(path, folder) != now {
-		state.settled = false // it changed while it was read, or names another folder, which has to be quiet too
+		state.settled = false // it changed while it was read, or names a new folder that must be stable too
 		return nil
 	}
-	state.rival = ""
+	state.conflictFile = ""
 	if err != nil {
-		f.fault(name, state, err)
+		f.reportError(name, state, err)
 		return nil
 	}
-	return f.enforce(ctx, name, state, r, data)
+	return f.activate(ctx, name, state, r, data)
 }
 
-// stale reports whether a file that was read has to be read again although it looks the same: a template has another
-// content, or what was wrong may have been mended.
-func (f *Folder) stale(name string, state *file) bool {
-	if state.fault != "" && state.rival == "" {
+// stale reports whether a file with an unchanged stamp must be reread: a template's content changed, or an error may
+// have been fixed.
+func (f *Folder) stale(name string, state *fileState) bool {
+	if state.fault != "" && state.conflictFile == "" {
 		return true
 	}
-	h, ok := f.holds(state.name)
+	h, ok := f.lookup(state.name)
 	return ok && h.file == name && state.changed(h.recipe)
 }
 
-// enforce brings a parsed recipe into force if it is another than the one that is.
-func (f *Folder) enforce(ctx context.Context, name string, state *file, r *inspection.Recipe, data []byte) *inspection.Recipe {
-	before, ok := f.holds(r.Name)
-	if ok && before.file != name && f.states(before.file, r.Name) {
-		f.fault(name, state, fmt.Errorf("%w: %s states the recipe %q already: give it another name or remove one of the files", inspection.ErrInvalid, before.file, r.Name))
-		state.rival, state.claim = before.file, r.Name
+// activate makes a parsed recipe active unless it equals the active one.
+func (f *Folder) activate(ctx context.Context, name string, state *fileState, r *inspection.Recipe, data []byte) *inspection.Recipe {
+	before, ok := f.lookup(r.Name)
+	if ok && before.file != name && f.defines(before.file, r.Name) {
+		f.reportError(name, state, fmt.Errorf("%w: %s defines the recipe %q already: give it another name or remove one of the files", inspection.ErrInvalid, before.file, r.Name))
+		state.conflictFile, state.conflictName = before.file, r.Name
 		return nil
 	}
 	if ok && before.recipe.Digest == r.Digest {
-		f.hold(r.Name, held{recipe: before.recipe, file: name})
+		f.setActive(r.Name, activeRecipe{recipe: before.recipe, file: name})
 		state.name, state.fault = r.Name, ""
 		return nil
 	}
 	revision, err := f.revisions.Import(ctx, r.Name, r.Digest, data, Templates(r))
 	if err != nil {
-		f.fault(name, state, fmt.Errorf("import recipe %s: %w", r.Name, err))
+		f.reportError(name, state, fmt.Errorf("import recipe %s: %w", r.Name, err))
 		state.settled = false // nothing is wrong with the file: try again at the next scan
 		return nil
 	}
 	r.Revision = revision
-	f.hold(r.Name, held{recipe: r, file: name})
+	f.setActive(r.Name, activeRecipe{recipe: r, file: name})
 	state.name, state.fault = r.Name, ""
 	f.log.Info("recipe file read", "recipe", r.Name, "revision", revision, "file", name, "digest", r.Digest)
 	return r
 }
 
-// states reports whether a file that is still there states the recipe now.
-func (f *Folder) states(name, recipe string) bool {
+// defines reports whether an existing file currently defines the recipe.
+func (f *Folder) defines(name, recipe string) bool {
 	state := f.files[name]
 	return state != nil && state.name == recipe
 }
 
-func (f *Folder) fault(name string, state *file, err error) {
+func (f *Folder) reportError(name string, state *fileState, err error) {
 	text := err.Error()
 	if state.fault == text {
 		return
 	}
 	state.fault = text
-	f.log.Error("recipe file is not taken; what was in force stays in force", "file", name, "recipe", state.name, "error", text)
+	f.log.Error("recipe file is rejected; the previous revision stays active", "file", name, "recipe", state.name, "error", text)
 }
 
-func (f *Folder) holds(name string) (held, bool) {
+func (f *Folder) lookup(name string) (activeRecipe, bool) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
-	h, ok := f.held[name]
+	h, ok := f.active[name]
 	return h, ok
 }
 
-func (f *Folder) hold(name string, h held) {
+func (f *Folder) setActive(name string, h activeRecipe) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.held[name] = h
+	f.active[name] = h
 }
 
-// publish writes the status: one row a file, and one for every recipe that no file states any more.
+// publish rebuilds the status: one row per file, and one per recipe whose file was removed.
 func (f *Folder) publish() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status = f.status[:0:0]
 	for name, state := range f.files {
 		s := Status{File: name, Error: state.fault}
-		if h, ok := f.held[state.name]; ok && h.file == name {
+		if h, ok := f.active[state.name]; ok && h.file == name {
 			s.Name, s.Revision, s.Digest = h.recipe.Name, h.recipe.Revision, h.recipe.Digest
 		}
 		f.status = append(f.status, s)
 	}
-	for name, h := range f.held {
-		if !f.states(h.file, name) {
+	for name, h := range f.active {
+		if !f.defines(h.file, name) {
 			f.status = append(f.status, Status{File: h.file, Name: name, Revision: h.recipe.Revision, Digest: h.recipe.Digest, Removed: true})
 		}
 	}

@@ -201,12 +201,12 @@ func TestFolderKeepsTheOldWhenAFileBreaks(t *testing.T) {
 	b.put("a.yaml", named("ay"))
 	b.put("b.yaml", "name: [")
 	b.scan("a.yaml ay@1")
-	b.status("a.yaml ay@1", "b.yaml @0 !mend the YAML")
+	b.status("a.yaml ay@1", "b.yaml @0 !fix the YAML")
 	b.put("a.yaml", named("ay", "fallback: PASS"))
 	b.scan()
 	b.scan()
 	b.scan()
-	b.status("a.yaml ay@1 !a.yaml:6:11: fallback: PASS is refused", "b.yaml @0 !mend the YAML")
+	b.status("a.yaml ay@1 !a.yaml:6:11: fallback: PASS is refused", "b.yaml @0 !fix the YAML")
 	if r, ok := b.folder.Recipe("ay"); !ok || r.Revision != 1 {
 		t.Errorf("got %+v, want revision 1 in force", r)
 	}
@@ -216,7 +216,7 @@ func TestFolderKeepsTheOldWhenAFileBreaks(t *testing.T) {
 	b.put("a.yaml", named("ay", "fallback: FAIL"))
 	b.scan()
 	b.scan("a.yaml ay@2")
-	b.status("a.yaml ay@2", "b.yaml @0 !mend the YAML")
+	b.status("a.yaml ay@2", "b.yaml @0 !fix the YAML")
 }
 
 func TestFolderFollowsTemplates(t *testing.T) {
@@ -236,7 +236,7 @@ func TestFolderFollowsTemplates(t *testing.T) {
 	b.remove("t/top.png")
 	b.scan()
 	b.scan()
-	b.status("a.yaml ay@3 !there is no template picture")
+	b.status("a.yaml ay@3 !there is no template image")
 	b.put("a.yaml", named("ay", "reference: {folder: other}"))
 	b.put("other/top.png", png)
 	b.scan() // the file changed
@@ -259,7 +259,7 @@ func TestFolderKeepsARemovedRecipe(t *testing.T) {
 	if _, ok := b.folder.Recipe("ay"); !ok {
 		t.Error("a removed file took its recipe along")
 	}
-	if !strings.Contains(b.log.String(), "stays in force") {
+	if !strings.Contains(b.log.String(), "stays active") {
 		t.Errorf("nothing was logged:\n%s", b.log)
 	}
 	b.put("renamed.yaml", named("ay"))
@@ -277,7 +277,7 @@ func TestFolderRefusesANameOfAnotherFile(t *testing.T) {
 	b.put("a.yaml", named("ay"))
 	b.put("b.yaml", named("ay", "max_defects: 3"))
 	b.scan("a.yaml ay@1")
-	b.status("a.yaml ay@1", `b.yaml @0 !a.yaml states the recipe "ay" already`)
+	b.status("a.yaml ay@1", `b.yaml @0 !a.yaml defines the recipe "ay" already`)
 	b.scan()
 	b.remove("a.yaml")
 	b.scan("b.yaml ay@2")
@@ -377,7 +377,7 @@ func TestFolderTakesAChangeThatKeepsSizeAndTime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	large := strings.Repeat("x", provedBytes) // so that not all templates are looked at in one scan
+	large := strings.Repeat("x", verifyBytesPerScan) // so that not all templates are looked at in one scan
 	text := named("ay", "reference: {folder: t}")
 	put("t/a.png", png+large+"1")
 	put("t/b.png", png+large+"1")
@@ -404,7 +404,7 @@ func TestFolderTakesAChangeThatKeepsSizeAndTime(t *testing.T) {
 	for range 3 {
 		b.scan()
 	}
-	b.status("a.yaml ay@4 !no png file")
+	b.status("a.yaml ay@4 !not a png file")
 	put("t/b.png", png+large+"3")
 	b.scan("a.yaml ay@5")
 	b.status("a.yaml ay@5")

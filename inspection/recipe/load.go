@@ -14,15 +14,15 @@ import (
 
 // Limits on a reference folder.
 const (
-	MaxTemplates      = 4096      // pictures
-	MaxTemplateBytes  = 64 << 20  // of one picture
+	MaxTemplates      = 4096      // images
+	MaxTemplateBytes  = 64 << 20  // of one image
 	MaxTemplatesBytes = 512 << 20 // of all, since they stay in memory
 )
 
-// Load reads a recipe file and the pictures of its reference folder, and returns the YAML beside the recipe so that
+// Load reads a recipe file and the images of its reference folder, and returns the YAML beside the recipe so that
 // both can be kept. The folder is relative to the file and may not lead out of the file's directory, neither by ".."
 // nor by a symbolic link; links inside it are followed. Each .png, .jpg and .jpeg in it is a template under its name
-// without the ending; hidden files, other files and folders are left alone.
+// without the extension; hidden files, other files and folders are left alone.
 func Load(path string) (*inspection.Recipe, []byte, error) {
 	r, data, _, err := load(path)
 	return r, data, err
@@ -40,21 +40,21 @@ func load(path string) (r *inspection.Recipe, data []byte, folder string, err er
 		if err != nil {
 			d.fail(d.ref.at("folder"), "reference.folder", "name a folder inside the recipe's own directory, relative to this file", "%v", err)
 		} else {
-			d.takeTemplates(templates)
+			d.addTemplates(templates)
 		}
 	}
 	r, err = d.finish(data)
 	return r, data, d.folder, err
 }
 
-// readYAML reads one byte more than is allowed, so that a file that is too long is seen to be.
+// readYAML reads one byte beyond the limit, so that an oversized file is detected.
 func readYAML(path string) (data []byte, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
 	}
-	if !info.Mode().IsRegular() { // opening a pipe would wait for ever
-		return nil, fmt.Errorf("%s is no regular file", path)
+	if !info.Mode().IsRegular() { // opening a pipe would wait forever
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -64,21 +64,21 @@ func readYAML(path string) (data []byte, err error) {
 	return io.ReadAll(io.LimitReader(f, MaxYAML+1))
 }
 
-// openFolder lists the pictures of a reference folder by name, and returns them with the root to open them under: the
-// recipe's directory, out of which no name and no link can lead.
+// openFolder lists the images of a reference folder, sorted by name. The returned root confines paths and links to the
+// recipe's directory.
 func openFolder(dir, folder string) (*os.Root, []string, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	pictures, err := listPictures(root, filepath.FromSlash(folder))
+	images, err := listImages(root, filepath.FromSlash(folder))
 	if err != nil {
 		return nil, nil, errors.Join(err, root.Close())
 	}
-	return root, pictures, nil
+	return root, images, nil
 }
 
-func listPictures(root *os.Root, folder string) ([]string, error) {
+func listImages(root *os.Root, folder string) ([]string, error) {
 	f, err := root.Open(folder)
 	if err != nil {
 		return nil, err
@@ -87,18 +87,18 @@ func listPictures(root *os.Root, folder string) ([]string, error) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	var pictures []string
+	var images []string
 	for _, e := range entries {
-		if !e.IsDir() && pictureFormat(e.Name()) != inspection.FormatUnknown {
-			pictures = append(pictures, filepath.Join(folder, e.Name()))
+		if !e.IsDir() && imageFormat(e.Name()) != inspection.FormatUnknown {
+			images = append(images, filepath.Join(folder, e.Name()))
 		}
 	}
-	slices.Sort(pictures)
-	return pictures, nil
+	slices.Sort(images)
+	return images, nil
 }
 
-// pictureFormat tells a template's format by its ending; hidden files are none.
-func pictureFormat(name string) inspection.ImageFormat {
+// imageFormat returns a template's format by its extension, and FormatUnknown for hidden files.
+func imageFormat(name string) inspection.ImageFormat {
 	if strings.HasPrefix(name, ".") {
 		return inspection.FormatUnknown
 	}
@@ -112,41 +112,41 @@ func pictureFormat(name string) inspection.ImageFormat {
 }
 
 func readTemplates(dir, folder string) (out []inspection.Template, err error) {
-	root, pictures, err := openFolder(dir, folder)
+	root, images, err := openFolder(dir, folder)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, root.Close()) }()
-	if len(pictures) > MaxTemplates {
-		return nil, fmt.Errorf("it holds %d pictures, at most %d are taken", len(pictures), MaxTemplates)
+	if len(images) > MaxTemplates {
+		return nil, fmt.Errorf("it holds %d images, at most %d are allowed", len(images), MaxTemplates)
 	}
 	total := 0
-	for _, path := range pictures {
-		data, err := readPicture(root, path)
+	for _, path := range images {
+		data, err := readImage(root, path)
 		if err != nil {
 			return nil, err
 		}
 		if total += len(data); total > MaxTemplatesBytes {
-			return nil, fmt.Errorf("its pictures have more than %d bytes together", MaxTemplatesBytes)
+			return nil, fmt.Errorf("its images have more than %d bytes together", MaxTemplatesBytes)
 		}
 		name := filepath.Base(path)
 		out = append(out, inspection.Template{
 			Key:    strings.TrimSuffix(name, filepath.Ext(name)),
 			Path:   filepath.Join(dir, path),
-			Format: pictureFormat(name),
+			Format: imageFormat(name),
 			Data:   data,
 		})
 	}
 	return out, nil
 }
 
-func readPicture(root *os.Root, name string) (data []byte, err error) {
+func readImage(root *os.Root, name string) (data []byte, err error) {
 	info, err := root.Stat(name)
 	if err != nil {
 		return nil, err
 	}
-	if !info.Mode().IsRegular() { // opening a pipe would wait for ever
-		return nil, fmt.Errorf("%s is no regular file", name)
+	if !info.Mode().IsRegular() { // opening a pipe would wait forever
+		return nil, fmt.Errorf("%s is not a regular file", name)
 	}
 	f, err := root.Open(name)
 	if err != nil {

@@ -74,7 +74,7 @@ func TestLoadFaults(t *testing.T) {
 	}{
 		{"no folder", "missing", nil, "missing: no such file"},
 		{"a file instead", "a.png", func(t *testing.T, dir string) { put(t, dir, "a.png", png) }, "not a directory"},
-		{"an empty folder", "t", func(t *testing.T, dir string) { put(t, dir, "t/readme", "x") }, "there is no template picture"},
+		{"an empty folder", "t", func(t *testing.T, dir string) { put(t, dir, "t/readme", "x") }, "there is no template image"},
 		{"up and out", "../" + filepath.Base(outside), nil, "escapes"},
 		{"absolute", outside, nil, "escapes"},
 		{"a link out", "t", func(t *testing.T, dir string) { link(t, outside, filepath.Join(dir, "t")) }, "escapes"},
@@ -83,8 +83,8 @@ func TestLoadFaults(t *testing.T) {
 			link(t, filepath.Join(outside, "secret.png"), filepath.Join(dir, "t/b.png"))
 		}, "escapes"},
 		{"one key twice", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", png); put(t, dir, "t/a.jpg", jpeg) }, `both have the key "a"`},
-		{"another format than its ending", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.jpg", png) }, "is no jpeg file by its first bytes"},
-		{"an empty picture", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", "") }, "is no png file"},
+		{"another format than its ending", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.jpg", png) }, "is not a jpeg file by its first bytes"},
+		{"an empty picture", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", "") }, "is not a png file"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -118,7 +118,7 @@ func TestLoadMissing(t *testing.T) {
 	if _, _, err := Load(filepath.Join(t.TempDir(), "none.yaml")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want it not to exist", err)
 	}
-	if _, _, err := Load(t.TempDir()); err == nil || !strings.Contains(err.Error(), "no regular file") {
+	if _, _, err := Load(t.TempDir()); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("a directory: got %v", err)
 	}
 }

@@ -24,12 +24,12 @@ const (
 	maxCount                       = 1_000_000
 )
 
-// Parse reads a recipe from its YAML and its template pictures; source (a file's name, say) only names it in errors.
+// Parse reads a recipe from its YAML and its template images; source (a file's name, say) only names it in errors.
 // Templates need Key, Format and Data; a Digest that is set must be that of Data. Every fault of the recipe is in the
 // error, which is an Errors and an inspection.ErrInvalid. Revision is left 0: the store numbers revisions.
 func Parse(source string, yaml []byte, templates []inspection.Template) (*inspection.Recipe, error) {
 	d := read(source, yaml)
-	d.takeTemplates(templates)
+	d.addTemplates(templates)
 	return d.finish(yaml)
 }
 
@@ -39,7 +39,7 @@ type draft struct {
 	recipe inspection.Recipe
 	folder string // reference.folder, empty without one
 	root   object
-	ref    object // the reference mapping; its node is nil where there is none
+	ref    object // the reference mapping; its node is nil if there is none
 }
 
 // finish returns the recipe, or everything that is wrong with it.
@@ -47,7 +47,7 @@ func (d *draft) finish(yaml []byte) (*inspection.Recipe, error) {
 	if len(d.errs) > 0 {
 		d.errs.sort()
 		if d.more > 0 {
-			d.errs = append(d.errs, &Error{Source: d.source, Problem: fmt.Sprintf("%d more faults", d.more), Remedy: "mend these first"})
+			d.errs = append(d.errs, &Error{Source: d.source, Problem: fmt.Sprintf("%d more faults", d.more), Remedy: "fix these first"})
 		}
 		return nil, d.errs
 	}
@@ -80,7 +80,7 @@ func read(source string, data []byte) *draft {
 	d.regions()
 	d.report()
 	d.classes()
-	d.duties()
+	d.policies()
 	return d
 }
 
@@ -88,7 +88,7 @@ func (d *draft) names() {
 	if d.root.require("name", "name the recipe as the frames will, as in name: board-top") {
 		d.recipe.Name = d.root.text("name")
 		if strings.ContainsAny(d.recipe.Name, `/\`) {
-			d.fail(d.root.at("name"), "name", "use another sign between its parts", "%q holds a slash", d.recipe.Name)
+			d.fail(d.root.at("name"), "name", "use another separator", "%q holds a slash", d.recipe.Name)
 		}
 	}
 	if !d.root.require("model", `name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`) {
@@ -100,7 +100,7 @@ func (d *draft) names() {
 	}
 	name, version, pinned := strings.Cut(text, "@")
 	if name == "" || (pinned && version == "") || strings.ContainsAny(text, `/\`) || strings.Contains(version, "@") || strings.HasPrefix(text, ".") {
-		d.fail(d.root.at("model"), "model", "write name or name@version", "%q is no model", text)
+		d.fail(d.root.at("model"), "model", "write name or name@version", "%q is not a model name", text)
 		return
 	}
 	d.recipe.Model = inspection.ModelSelector{Name: name, Version: version}
@@ -112,11 +112,11 @@ func (d *draft) reference() {
 		return
 	}
 	d.ref = d.object(n, "reference", "folder", "align", "max_shift_px")
-	if d.ref.require("folder", "name the folder with the template pictures, relative to this file") {
+	if d.ref.require("folder", "name the folder with the template images, relative to this file") {
 		if s := d.ref.scalar("folder", "text", "put it in quotes", "!!str"); s != nil {
 			d.folder = s.Value
 			if d.folder == "" {
-				d.fail(s, "reference.folder", "name the folder with the template pictures", "it is empty")
+				d.fail(s, "reference.folder", "name the folder with the template images", "it is empty")
 			}
 		}
 	}
@@ -154,7 +154,7 @@ func (d *draft) image() {
 		}
 	}
 	if l.MinMean != nil && l.MaxMean != nil && *l.MinMean >= *l.MaxMean {
-		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean", "%g is not below max_mean %g: no picture would pass", *l.MinMean, *l.MaxMean)
+		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean", "%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
 	}
 	l.RefuseRepeated = o.flag("refuse_repeated")
 }
@@ -172,9 +172,9 @@ func (d *draft) views() {
 		switch {
 		case view == "":
 		case seen[view]:
-			d.fail(n, field, "remove one of them", "view %q stands twice", view)
+			d.fail(n, field, "remove one of them", "view %q appears twice", view)
 		case view == "*":
-			d.fail(n, field, "name the views that make a part complete", "* is no view")
+			d.fail(n, field, "name the views that make a part complete", "* is not a view")
 		default:
 			seen[view] = true
 			d.recipe.Views = append(d.recipe.Views, view)
@@ -182,8 +182,7 @@ func (d *draft) views() {
 	}
 }
 
-// knownView reports a view that the recipe's list does not hold: a slip of the pen would silently switch off what is
-// said for it.
+// knownView reports a view that is not in the recipe's list. A typo would otherwise disable its settings silently.
 func (d *draft) knownView(n *yaml.Node, field, view string) {
 	if len(d.recipe.Views) == 0 {
 		return
@@ -230,7 +229,7 @@ func (d *draft) regions() {
 		if o.require("name", "name the region; defects in it will say so") {
 			g.Name = o.text("name")
 			if g.Name != "" && seen[g.Name] {
-				d.fail(o.at("name"), o.name("name"), "give every region a name of its own", "%q stands twice", g.Name)
+				d.fail(o.at("name"), o.name("name"), "give every region a name of its own", "%q appears twice", g.Name)
 			}
 			seen[g.Name] = true
 		}
@@ -282,7 +281,7 @@ func (d *draft) report() {
 	d.recipe.MaxDefects = d.root.integer("max_defects", 1, maxCount, 0, "write 1 or more, or remove the line for no limit; to fail on the first defect use reject_at")
 }
 
-func (d *draft) duties() {
+func (d *draft) policies() {
 	if d.root.require("budget", "state the time from receipt to verdict, as in budget: 150ms") {
 		d.recipe.Budget = d.root.duration("budget", minBudget, maxBudget)
 	}
@@ -312,6 +311,6 @@ func (d *draft) keep(o object) {
 		}
 		fallthrough
 	default:
-		d.fail(n, "keep.pass", "write none, all, or 1/10 for every tenth", "%q is not taken", clip(n.Value))
+		d.fail(n, "keep.pass", "write none, all, or 1/10 for every tenth", "%q is not allowed", clip(n.Value))
 	}
 }

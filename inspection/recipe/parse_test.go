@@ -45,7 +45,7 @@ fallback: FAIL
 keep: {pass: 1/20}
 `
 
-// picture is a template of n different bytes that begin as a PNG does.
+// image is a template of n different bytes that begin as a PNG does.
 func picture(key string, n int) inspection.Template {
 	data := append([]byte("\x89PNG\r\n\x1a\n"), make([]byte, n)...)
 	return inspection.Template{Key: key, Format: inspection.FormatPNG, Data: data}
@@ -149,16 +149,16 @@ func TestParseFaults(t *testing.T) {
 		{"only a comment", "# nothing\n", "the file is empty"},
 		{"null", "~\n", "1:1: want a mapping, got nothing"},
 		{"a list", "- a\n", "1:1: want a mapping, got a list"},
-		{"broken YAML", "name: [\n", "mend the YAML"},
+		{"broken YAML", "name: [\n", "fix the YAML"},
 		{"two documents", with("---\nname: b"), "a second YAML document begins: give every recipe a file of its own"},
-		{"a broken second document", with("---\nname: [\n"), "mend the YAML"},
+		{"a broken second document", with("---\nname: [\n"), "fix the YAML"},
 		{"unknown key", with("colour: red"), "x.yaml:6:1: colour: unknown key: use one of name, model,"},
 		{"near miss", with("fallbak: FAIL"), "6:1: fallbak: unknown key: did you mean fallback?"},
 		{"near miss by case", with("Views: [a]"), "did you mean views?"},
 		{"near miss in a class", class("{reject_at: 0.5, reviewat: 0.4}"), "4:25: classes.*.reviewat: unknown key: did you mean review_at?"},
 		{"key twice", with("budget: 10ms"), "6:1: budget: the key is written twice"},
 		{"class twice", line(`  "*"`, "  \"*\": {reject_at: 0.1}\n  '*'"), "classes.*: the key is written twice"},
-		{"anchor", with("views: &a [top]"), "6:8: views: YAML anchors and aliases are not taken"},
+		{"anchor", with("views: &a [top]"), "6:8: views: YAML anchors and aliases are not supported"},
 		{"anchor in a list", with("views: [&a top]"), "views[0]: YAML anchors"},
 		{"complex key", with("? [a]\n: b"), "a key is a list"},
 
@@ -170,19 +170,19 @@ func TestParseFaults(t *testing.T) {
 		{"name has a space at its end", line("board", `"a "`), "begins or ends with a space"},
 		{"name too long", line("board", strings.Repeat("x", inspection.MaxName+1)), "does not fit"},
 		{"no model", line("model: pcb-pair\n", ""), "model: it is missing"},
-		{"model without version", line("pcb-pair", "pcb-pair@"), `"pcb-pair@" is no model: write name or name@version`},
-		{"model without name", line("pcb-pair", `"@1"`), "is no model"},
-		{"model that leads out", line("pcb-pair", "../x"), "is no model"},
+		{"model without version", line("pcb-pair", "pcb-pair@"), `"pcb-pair@" is not a model name: write name or name@version`},
+		{"model without name", line("pcb-pair", `"@1"`), "is not a model name"},
+		{"model that leads out", line("pcb-pair", "../x"), "is not a model name"},
 		{"no budget", line("budget: 150ms\n", ""), "budget: it is missing"},
 		{"budget without unit", line("150ms", "150"), `5:9: budget: want a duration, got "150": write a number with its unit, as in 150ms`},
-		{"budget in words", line("150ms", "soon"), "is no duration"},
+		{"budget in words", line("150ms", "soon"), "is not a duration"},
 		{"budget 0", line("150ms", "0s"), "0s is out of range: write a duration from 1ms to 1h0m0s"},
 		{"budget negative", line("150ms", "-1s"), "out of range"},
 
 		{"fallback PASS", with("fallback: PASS"), "6:11: fallback: PASS is refused: it means that the model ran and found nothing"},
 		{"fallback pass", with("fallback: pass"), "PASS is refused"},
-		{"fallback unknown", with("fallback: FAILED"), `"FAILED" is not taken: did you mean FAIL?`},
-		{"keep", with("keep: {pass: some}"), "keep.pass: \"some\" is not taken: write none, all, or 1/10"},
+		{"fallback unknown", with("fallback: FAILED"), `"FAILED" is not allowed: did you mean FAIL?`},
+		{"keep", with("keep: {pass: some}"), "keep.pass: \"some\" is not allowed: write none, all, or 1/10"},
 		{"keep 1/0", with("keep: {pass: 1/0}"), "keep.pass"},
 		{"keep 1/-3", with("keep: {pass: 1/-3}"), "keep.pass"},
 		{"keep a number", with("keep: {pass: 3}"), "keep.pass: want none, all or 1/N"},
@@ -192,8 +192,8 @@ func TestParseFaults(t *testing.T) {
 		{"no reject_at", class("{severity: 2}"), "classes.*.reject_at: it is missing"},
 		{"review_at above", class("{review_at: 0.6, reject_at: 0.5}"), "4:20: classes.*.review_at: 0.6 is above reject_at 0.5: lower it, or raise reject_at"},
 		{"reject_at above 1", class("{reject_at: 1.5}"), "1.5 is out of range: write a number from 0 to 1"},
-		{"reject_at NaN", class("{reject_at: .nan}"), `4:20: classes.*.reject_at: ".nan" is no finite number`},
-		{"reject_at infinite", class("{reject_at: .inf}"), "is no finite number"},
+		{"reject_at NaN", class("{reject_at: .nan}"), `4:20: classes.*.reject_at: ".nan" is not a finite number`},
+		{"reject_at infinite", class("{reject_at: .inf}"), "is not a finite number"},
 		{"reject_at overflows", class("{reject_at: 1e999}"), "classes.*.reject_at"},
 		{"reject_at in quotes", class(`{reject_at: "0.5"}`), `want a number, got text "0.5"`},
 		{"below report_at", with("report_at: 0.6"), "classes.*.reject_at: 0.5 is below report_at 0.6"},
@@ -205,20 +205,20 @@ func TestParseFaults(t *testing.T) {
 		{"mm without scale", class("{reject_at: 0.5, min_size_mm: 3}"), "the recipe states no px_per_mm: state px_per_mm, or use min_size_px"},
 		{"mm without scale for a view", strings.Replace(with("px_per_mm: {top: 3}\nviews: [top, side]"), "0.5}", "0.5, min_size_mm: 3}", 1), `px_per_mm has no number for view "side"`},
 		{"negative size", class("{reject_at: 0.5, min_size_px: -1}"), "out of range"},
-		{"language", class("{reject_at: 0.5, label: {english: x}}"), `"english" is no language tag`},
+		{"language", class("{reject_at: 0.5, label: {english: x}}"), `"english" is not a language tag`},
 		{"ignore", class("{reject_at: 0.5, ignore: yes please}"), "want true or false"},
 		{"ignore by a forced tag", class("{reject_at: 0.5, ignore: !!bool maybe}"), "is neither"},
 
 		{"max_defects 0", with("max_defects: 0"), "6:14: max_defects: 0 is out of range"},
 		{"max_candidates", with("max_candidates: -1"), "max_candidates: -1 is out of range"},
-		{"views twice", with("views: [a, a]"), `6:12: views[1]: view "a" stands twice`},
-		{"view *", with(`views: ["*"]`), "* is no view"},
+		{"views twice", with("views: [a, a]"), `6:12: views[1]: view "a" appears twice`},
+		{"view *", with(`views: ["*"]`), "* is not a view"},
 		{"views is text", with("views: top"), "6:8: views: want a list"},
 		{"px_per_mm 0", with("px_per_mm: 0"), "px_per_mm: 0 is out of range"},
 		{"px_per_mm of an unknown view", with("views: [top]\npx_per_mm: {tpo: 3}"), `"tpo" is not among the recipe's views: did you mean top?`},
 		{"px_per_mm empty", with("px_per_mm: {}"), "px_per_mm: it is empty"},
 
-		{"limits crossed", with("image: {min_mean: 200, max_mean: 100}"), "no picture would pass"},
+		{"limits crossed", with("image: {min_mean: 200, max_mean: 100}"), "no image would pass"},
 		{"limit out of range", with("image: {max_mean: 256}"), "image.max_mean: 256 is out of range"},
 		{"limit infinite", with("image: {min_sharpness: .inf}"), "image.min_sharpness"},
 
@@ -226,7 +226,7 @@ func TestParseFaults(t *testing.T) {
 		{"tiles without overlap", with("tiling: {size: 640}"), "tiling.overlap: it is missing: state how many pixels"},
 		{"tiles of three sides", with("tiling: {size: [1, 2, 3], overlap: 64}"), "6:16: tiling.size: it has 3 numbers: write [width, height]"},
 		{"tiny tiles", with("tiling: {size: 63, overlap: 8}"), "tiling.size: 63 is out of range: write a number from 64 to 16384"},
-		{"tiles of half a pixel", with("tiling: {size: [640, 640.5], overlap: 8}"), "tiling.size: 640.5 is no whole number"},
+		{"tiles of half a pixel", with("tiling: {size: [640, 640.5], overlap: 8}"), "tiling.size: 640.5 is not a whole number"},
 		{"tiles of some size", with("tiling: {size: big, overlap: 8}"), `tiling.size: want a number, got text "big"`},
 		{"no overlap", with("tiling: {size: 640, overlap: 0}"), "tiling.overlap: 0 is out of range 8..8192"},
 		{"an overlap of a tile", with("tiling: {size: [640, 320], overlap: 320}"), "6:37: tiling.overlap: 320 is more than half of a tile's shorter side, 320: lower it, or enlarge size"},
@@ -237,10 +237,10 @@ func TestParseFaults(t *testing.T) {
 		{"region without polygon", with("regions: [{name: a, kind: include}]"), "regions[0].polygon: it is missing"},
 		{"region of unknown kind", with("regions: [{name: a, kind: exlude, polygon: [[0,0],[1,0],[1,1]]}]"), "did you mean exclude?"},
 		{"region of unknown view", with("views: [top]\nregions: [{name: a, view: side, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}]"), `7:27: regions[0].view: "side" is not among`},
-		{"regions of one name", with("regions: [{name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}, {name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}]"), `regions[1].name: "a" stands twice`},
+		{"regions of one name", with("regions: [{name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}, {name: a, kind: exclude, polygon: [[0,0],[1,0],[1,1]]}]"), `regions[1].name: "a" appears twice`},
 		{"two points", polygon("[[0,0],[1,0]]"), "it has 2 points: want 3 to 1000"},
 		{"a point of three numbers", polygon("[[0,0],[1,0,3],[1,1]]"), "regions[0].polygon[1]: it has 3 numbers: write [x, y]"},
-		{"a point that is infinite", polygon("[[0,0],[.inf,0],[1,1]]"), "regions[0].polygon[1]: \".inf\" is no finite number"},
+		{"a point that is infinite", polygon("[[0,0],[.inf,0],[1,1]]"), "regions[0].polygon[1]: \".inf\" is not a finite number"},
 		{"a point far away", polygon("[[0,0],[1e7,0],[1,1]]"), "out of range"},
 		{"polygon is text", polygon("square"), "want a list"},
 		{"bow tie", polygon("[[0,0],[10,10],[10,0],[0,10],[-5,5]]"), "its edges cross or touch each other"},
@@ -248,13 +248,13 @@ func TestParseFaults(t *testing.T) {
 		{"a spike", polygon("[[0,0],[10,0],[5,0],[5,9]]"), "its edges cross or touch each other"},
 		{"a spike that runs past its beginning", polygon("[[0,0],[10,0],[-5,0],[5,9]]"), "its edges cross or touch each other"},
 		{"touching itself", polygon("[[0,0],[10,0],[10,10],[5,0],[0,10]]"), "its edges cross or touch each other"},
-		{"closed by hand", polygon("[[0,0],[10,0],[10,10],[0,0]]"), "the same point stands twice in a row"},
+		{"closed by hand", polygon("[[0,0],[10,0],[10,10],[0,0]]"), "the same point appears twice in a row"},
 
 		{"reference without folder", with("reference: {align: none}"), "reference.folder: it is missing"},
-		{"reference without pictures", with("reference: {folder: t}"), "6:21: reference.folder: there is no template picture"},
+		{"reference without pictures", with("reference: {folder: t}"), "6:21: reference.folder: there is no template image"},
 		{"shift without align", with("reference: {align: none, max_shift_px: 3}"), "no shift is measured with align: none"},
 		{"align without shift", with("reference: {align: translation}"), "reference.max_shift_px: it is missing"},
-		{"align", with("reference: {align: affine}"), `"affine" is not taken: use one of none, translation`},
+		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -303,7 +303,7 @@ func TestParseBoundsTheFaults(t *testing.T) {
 	if !errors.As(err, &all) || len(all) != maxFaults+1 || len(err.Error()) > 50_000 {
 		t.Fatalf("got %d faults in %d bytes, want %d in less than 50000", len(all), len(err.Error()), maxFaults+1)
 	}
-	if got, want := all[maxFaults].Error(), "x.yaml: 400 more faults: mend these first"; got != want {
+	if got, want := all[maxFaults].Error(), "x.yaml: 400 more faults: fix these first"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -327,11 +327,11 @@ func TestParseTemplateFaults(t *testing.T) {
 		templates  []inspection.Template
 		want       string
 	}{
-		{"no reference", minimal, []inspection.Template{picture("a", 1)}, "1 template pictures were given to a recipe without a reference"},
+		{"no reference", minimal, []inspection.Template{picture("a", 1)}, "1 template images were given to a recipe without a reference"},
 		{"one key twice", withFolder, []inspection.Template{picture("a", 1), picture("a", 2)}, `both have the key "a"`},
 		{"no key", withFolder, change(func(p *inspection.Template) { p.Key = "" }), "no name that a frame can send"},
 		{"control character", withFolder, change(func(p *inspection.Template) { p.Key = "a\n" }), "no name that a frame can send"},
-		{"another format", withFolder, change(func(p *inspection.Template) { p.Format = inspection.FormatJPEG }), "is no jpeg file by its first bytes"},
+		{"another format", withFolder, change(func(p *inspection.Template) { p.Format = inspection.FormatJPEG }), "is not a jpeg file by its first bytes"},
 		{"no picture", withFolder, change(func(p *inspection.Template) { p.Data = []byte("hello"); p.Format = 0 }), "by its first bytes"},
 		{"another digest", withFolder, change(func(p *inspection.Template) { p.Digest = "00" }), `has the digest 00, its bytes have `},
 	}

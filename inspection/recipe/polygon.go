@@ -9,13 +9,13 @@ const maxCoordinate = 1 << 20
 // maxPoints bounds a polygon, for the test of every edge against every other.
 const maxPoints = 1000
 
-// polygonProblem says what is wrong with a polygon of at least three points, and "" for a simple one with an area. Only
-// edges that are no neighbours are compared: one that runs back over its neighbour touches the next or the one before.
+// polygonProblem describes what is wrong with a polygon of at least three points, or returns "" if it is simple and has
+// an area. It compares only non-adjacent edges: an edge that doubles back also touches one of those.
 func polygonProblem(ps []inspection.Point) string {
 	n := len(ps)
 	for i := range n {
 		if ps[i] == ps[(i+1)%n] {
-			return "the same point stands twice in a row"
+			return "the same point appears twice in a row"
 		}
 	}
 	if area(ps) == 0 {

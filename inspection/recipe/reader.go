@@ -61,7 +61,7 @@ func (r *reader) document(data []byte) *yaml.Node {
 }
 
 func (r *reader) syntax(err error) {
-	e := &Error{Source: r.source, Problem: err.Error(), Remedy: "mend the YAML; indent with spaces, two a level"}
+	e := &Error{Source: r.source, Problem: err.Error(), Remedy: "fix the YAML; indent with spaces, two a level"}
 	if m := yamlLine.FindStringSubmatch(e.Problem); m != nil {
 		e.Line, _ = strconv.Atoi(m[1])
 		e.Problem = e.Problem[len(m[0]):]
@@ -81,7 +81,7 @@ type object struct {
 	fields map[string]*yaml.Node
 }
 
-// object checks that n is a mapping without doubled keys, and without unknown ones where any are allowed by name.
+// object checks that n is a mapping without duplicate keys. If allowed is given, other keys are errors.
 func (r *reader) object(n *yaml.Node, path string, allowed ...string) object {
 	o := object{reader: r, path: path, node: n, fields: map[string]*yaml.Node{}}
 	if n.Kind != yaml.MappingNode {
@@ -98,7 +98,7 @@ func (r *reader) object(n *yaml.Node, path string, allowed ...string) object {
 		case len(allowed) > 0 && !slices.Contains(allowed, name):
 			r.fail(key, o.name(clip(name)), suggest(name, allowed), "unknown key")
 		case value.Kind == yaml.AliasNode || value.Anchor != "" || key.Anchor != "":
-			r.fail(value, o.name(clip(name)), "write the value out where it is used", "YAML anchors and aliases are not taken")
+			r.fail(value, o.name(clip(name)), "write the value out where it is used", "YAML anchors and aliases are not supported")
 		default:
 			o.keys = append(o.keys, name)
 			o.fields[name] = value
@@ -136,7 +136,7 @@ func (o object) require(key, remedy string) bool {
 	return false
 }
 
-// scalar returns a field's node if it is there and one of the tags is its own.
+// scalar returns a field's node if it exists and has one of the tags.
 func (o object) scalar(key, want, remedy string, tags ...string) *yaml.Node {
 	n := o.fields[key]
 	if n == nil {
@@ -173,7 +173,7 @@ func (o object) choice(key string, words ...string) string {
 		return ""
 	}
 	if !slices.Contains(words, n.Value) {
-		o.fail(n, o.name(key), suggest(n.Value, words), "%q is not taken", clip(n.Value))
+		o.fail(n, o.name(key), suggest(n.Value, words), "%q is not allowed", clip(n.Value))
 		return ""
 	}
 	return n.Value
@@ -198,7 +198,7 @@ func (r *reader) value(n *yaml.Node, field string, lo, hi float64) (float64, boo
 	}
 	var x float64
 	if err := n.Decode(&x); err != nil || math.IsNaN(x) || math.IsInf(x, 0) {
-		r.fail(n, field, "write a finite number", "%q is no finite number", clip(n.Value))
+		r.fail(n, field, "write a finite number", "%q is not a finite number", clip(n.Value))
 		return 0, false
 	}
 	if x < lo || x > hi {
@@ -242,7 +242,7 @@ func (o object) duration(key string, lo, hi time.Duration) time.Duration {
 	}
 	d, err := time.ParseDuration(n.Value)
 	if err != nil {
-		o.fail(n, o.name(key), "write a number with its unit, as in 150ms", "%q is no duration", clip(n.Value))
+		o.fail(n, o.name(key), "write a number with its unit, as in 150ms", "%q is not a duration", clip(n.Value))
 		return 0
 	}
 	if d < lo || d > hi {
@@ -268,7 +268,7 @@ func (r *reader) elements(n *yaml.Node, field string) []*yaml.Node {
 	}
 	for i, e := range n.Content {
 		if e.Kind == yaml.AliasNode || e.Anchor != "" {
-			r.fail(e, fmt.Sprintf("%s[%d]", field, i), "write the value out where it is used", "YAML anchors and aliases are not taken")
+			r.fail(e, fmt.Sprintf("%s[%d]", field, i), "write the value out where it is used", "YAML anchors and aliases are not supported")
 			return nil
 		}
 	}

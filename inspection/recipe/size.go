@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxSide is the longest side of a picture that a recipe may state, px.
+// maxSide is the longest side of an image that a recipe may state, px.
 const maxSide = 1 << 20
 
 // sizes reads image.size: one size for all views, or one for each.
@@ -29,11 +29,11 @@ func (d *draft) sizes(n *yaml.Node) map[string]inspection.Size {
 	return out
 }
 
-// size reads the size of a picture; zero stands for any.
+// size reads the size of an image; zero stands for any.
 func (d *draft) size(n *yaml.Node, field string) inspection.Size {
 	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" {
 		if n.Value != "any" {
-			d.fail(n, field, "write [width, height] in pixels, or any", "%q is not taken", clip(n.Value))
+			d.fail(n, field, "write [width, height] in pixels, or any", "%q is not allowed", clip(n.Value))
 		}
 		return inspection.Size{}
 	}

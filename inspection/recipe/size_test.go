@@ -22,7 +22,7 @@ func TestParseSize(t *testing.T) {
 			continue
 		}
 		// What is proposed to people is taken again.
-		line, _ := strings.CutPrefix((&inspection.Recipe{}).WriteSize(want), "write ")
+		line, _ := strings.CutPrefix((&inspection.Recipe{}).SizeHint(want), "write ")
 		again, err := Parse("x", []byte(minimal+line+"\n"), nil)
 		if err != nil || !maps.Equal(again.Image.Size, want) {
 			t.Errorf("%s: got %+v, %v, want %v", line, again, err, want)

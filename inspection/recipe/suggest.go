@@ -16,7 +16,7 @@ func suggest(word string, allowed []string) string {
 	return "use one of " + strings.Join(allowed, ", ")
 }
 
-// editDistance is Levenshtein's in bytes, or limit where it cannot be less.
+// editDistance returns the Levenshtein distance in bytes, capped at limit.
 func editDistance(a, b string, limit int) int {
 	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Templates returns the recipe's template pictures sorted by key: what Parse takes back.
+// Templates returns the recipe's templates sorted by key, as Parse accepts them.
 func Templates(r *inspection.Recipe) []inspection.Template {
 	out := make([]inspection.Template, 0, len(r.Reference.Templates))
 	for _, t := range r.Reference.Templates {
@@ -43,7 +43,7 @@ func write(h hash.Hash, s string) {
 	h.Write([]byte(s))
 }
 
-// sniff tells a picture's format by its first bytes.
+// sniff detects an image's format from its magic bytes.
 func sniff(data []byte) inspection.ImageFormat {
 	switch {
 	case bytes.HasPrefix(data, []byte("\x89PNG\r\n\x1a\n")):
@@ -54,18 +54,18 @@ func sniff(data []byte) inspection.ImageFormat {
 	return inspection.FormatUnknown
 }
 
-// takeTemplates checks the pictures and adds them to the draft.
-func (d *draft) takeTemplates(templates []inspection.Template) {
+// addTemplates checks the images and adds them to the draft.
+func (d *draft) addTemplates(templates []inspection.Template) {
 	node, field := d.ref.node, "reference.folder"
 	if node != nil {
 		node = d.ref.at("folder")
 	}
 	switch {
 	case d.folder == "" && len(templates) > 0 && node == nil && d.root.node != nil:
-		d.fail(d.root.node, field, "name the folder that they came from", "%d template pictures were given to a recipe without a reference", len(templates))
+		d.fail(d.root.node, field, "name the folder that they came from", "%d template images were given to a recipe without a reference", len(templates))
 		return
 	case d.folder != "" && len(templates) == 0:
-		d.fail(node, field, "put a .png, .jpg or .jpeg there for each reference key", "there is no template picture")
+		d.fail(node, field, "put a .png, .jpg or .jpeg there for each reference key", "there is no template image")
 		return
 	}
 	set := map[string]inspection.Template{}
@@ -81,9 +81,9 @@ func (d *draft) takeTemplates(templates []inspection.Template) {
 		case t.Key == "" || inspection.ValidName("key", t.Key) != nil:
 			d.fail(node, field, "rename the file to the reference key that frames will send", "template %q has no name that a frame can send", clip(name))
 		case double:
-			d.fail(node, field, "keep one picture per key", "templates %q and %q both have the key %q", clip(cmp.Or(other.Path, other.Key)), clip(name), t.Key)
+			d.fail(node, field, "keep one image per key", "templates %q and %q both have the key %q", clip(cmp.Or(other.Path, other.Key)), clip(name), t.Key)
 		case sniff(t.Data) == inspection.FormatUnknown || sniff(t.Data) != t.Format:
-			d.fail(node, field, "save it again as the format that its ending names", "template %q is no %s file by its first bytes", clip(name), t.Format)
+			d.fail(node, field, "save it again as the format that its extension names", "template %q is not a %s file by its first bytes", clip(name), t.Format)
 		case t.Digest != "" && t.Digest != own:
 			d.fail(node, field, "give it without a digest, or with that of its bytes", "template %q has the digest %s, its bytes have %s", clip(name), clip(t.Digest), own)
 		default:

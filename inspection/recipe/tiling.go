@@ -7,15 +7,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Bounds of a tile's sides and of the overlap, px. Below minOverlap two tiles share too little to tell by it that what
-// both of them see is one thing.
+// Limits of tile size and overlap, px. Below minOverlap, detections in adjacent tiles cannot be matched.
 const (
 	minTile, maxTile = 64, 16384
 	minOverlap       = 8
 )
 
-// tiling reads how large pictures are cut. Overlaps of more than half a tile are refused: every place would be looked
-// at three times and more in each direction.
+// tiling reads the tiling settings. An overlap above half a tile is refused, because pixels would be processed three or
+// more times per axis.
 func (d *draft) tiling() {
 	n := d.root.fields["tiling"]
 	if n == nil {
@@ -49,7 +48,7 @@ func (d *draft) sides(n *yaml.Node, field string, least, most float64) (w, h int
 	for i, side := range nodes {
 		x, ok := d.value(side, field, least, most)
 		if ok && x != math.Trunc(x) {
-			d.fail(side, field, "write whole pixels", "%g is no whole number", x)
+			d.fail(side, field, "write whole pixels", "%g is not a whole number", x)
 			ok = false
 		}
 		if !ok {

@@ -29,7 +29,7 @@ var ErrChecksum = errors.New("the SHA-256 differs from the recorded one")
 // Config names a bucket.
 type Config struct {
 	URL             string // https://host[:port]/bucket[/prefix][?region=NAME]
-	CredentialsFile string // the access key and the secret key, one a line
+	CredentialsFile string // the access key and the secret key, one per line
 }
 
 // Validate checks the URL without connecting. The error never contains a secret.

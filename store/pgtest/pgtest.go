@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/store/postgres"
 )
 
-// patient lifts the time limits that a test on a busy machine would exceed. A later parameter overrides them.
-const patient = "&idle_in_transaction_session_timeout=0&lock_timeout=0&tcp_user_timeout=0&connect_timeout=120"
+// noTimeouts lifts the time limits that a test on a busy machine would exceed. A later parameter overrides them.
+const noTimeouts = "&idle_in_transaction_session_timeout=0&lock_timeout=0&tcp_user_timeout=0&connect_timeout=120"
 
 var (
 	settings = []string{"fsync=off", "max_connections=300", "autovacuum=off"}
@@ -33,7 +33,7 @@ func Database(t testing.TB) postgres.Config {
 	if err := s.Exec(t.Context(), "postgres", "CREATE SCHEMA "+name); err != nil {
 		t.Fatal(err)
 	}
-	return postgres.Config{URL: s.URL("postgres") + patient + "&search_path=" + name, PasswordFile: s.PasswordFile()}
+	return postgres.Config{URL: s.URL("postgres") + noTimeouts + "&search_path=" + name, PasswordFile: s.PasswordFile()}
 }
 
 // Server returns a server that the test may kill, and its empty database. It is closed with the test.
@@ -48,5 +48,5 @@ func Server(t testing.TB) (*pgserver.Server, postgres.Config) {
 			t.Errorf("close PostgreSQL: %v", err)
 		}
 	})
-	return s, postgres.Config{URL: s.URL("postgres") + patient, PasswordFile: s.PasswordFile()}
+	return s, postgres.Config{URL: s.URL("postgres") + noTimeouts, PasswordFile: s.PasswordFile()}
 }

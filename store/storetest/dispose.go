@@ -47,7 +47,7 @@ func disposition(t *testing.T, s Store) {
 		"undoes itself":           {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "x", Operator: "op-1"}, inspection.ErrInvalid},
 		"another word by that id": {other, inspection.ErrExists},
 	} {
-		// The good word beside it must not be recorded either.
+		// The valid disposition in the same call must not be recorded either.
 		if _, err := s.Dispose(t.Context(), id, inspection.Disposition{ID: "y", Kind: inspection.JudgedBad, Operator: "op-1"}, c.word); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
@@ -60,29 +60,29 @@ func disposition(t *testing.T, s Store) {
 	}
 }
 
-// wordsOfOneCall: the defect that two judgements hold is called false in both at once, and sent again it is the same.
-func wordsOfOneCall(t *testing.T, s Store) {
+// dispositionsOfOneCall: one call marks a defect as a false call in two judgements, and is idempotent.
+func dispositionsOfOneCall(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Fail))
 	late := Judgement(inspection.Fail)
 	late.Role, late.At = inspection.RoleLate, late.At.Add(time.Second)
 	if err := s.Append(t.Context(), Key(1), late); err != nil {
 		t.Fatal(err)
 	}
-	word := func(id string, judgement int) inspection.Disposition {
+	disposition := func(id string, judgement int) inspection.Disposition {
 		return inspection.Disposition{ID: id, Kind: inspection.FalseCall, Judgement: judgement, DefectID: 1, Operator: "op-1"}
 	}
-	if r, err := s.Dispose(t.Context(), Key(1).ID(), word("a", 0)); err != nil || r.Effective.Verdict != inspection.Fail {
+	if r, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0)); err != nil || r.Effective.Verdict != inspection.Fail {
 		t.Errorf("false in one of two judgements: got %s, %v; want FAIL", r.Effective.Verdict, err)
 	}
-	first, err := s.Dispose(t.Context(), Key(1).ID(), word("a", 0), word("b", 1))
+	first, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1))
 	if err != nil || first.Effective.Verdict != inspection.Pass || len(first.Dispositions) != 2 {
 		t.Errorf("false in both: got %s with %d words, %v; want PASS with 2", first.Effective.Verdict, len(first.Dispositions), err)
 	}
-	again, err := s.Dispose(t.Context(), Key(1).ID(), word("a", 0), word("b", 1), word("b", 1))
+	again, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1), disposition("b", 1))
 	if err != nil || again.Revision != first.Revision || !slices.Equal(again.Dispositions, first.Dispositions) {
 		t.Errorf("sent again: got %+v, %v; want nothing new: %+v", again.Dispositions, err, first.Dispositions)
 	}
-	// A clock that was set back must not make an older word rule.
+	// A clock that was set back must not make an older disposition win.
 	ahead := inspection.Disposition{ID: "c", Kind: inspection.JudgedBad, Operator: "op-1", At: time.Now().Add(24 * time.Hour).UTC().Truncate(time.Second)}
 	good := inspection.Disposition{ID: "d", Kind: inspection.JudgedGood, Operator: "op-1"}
 	if _, err := s.Dispose(t.Context(), Key(1).ID(), ahead); err != nil {
@@ -93,7 +93,7 @@ func wordsOfOneCall(t *testing.T, s Store) {
 	}
 }
 
-// whatIsOpen: what a person decided leaves the list of what is open, and comes back when the word is withdrawn.
+// whatIsOpen: a reviewed result leaves the review queue, and returns when the disposition is withdrawn.
 func whatIsOpen(t *testing.T, s Store) {
 	commit(t, s, Entry(1, inspection.Pass), Entry(2, inspection.Fail), Entry(3, inspection.Review), Entry(4, inspection.Undetermined))
 	left := func(step string, want ...uint64) {

@@ -8,17 +8,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// picturedEvidence: masks come back from everywhere. A heatmap's picture comes with the result that is asked for by its
-// id or key, and a page or a watch, which may hold a thousand, says only where it lies.
-func picturedEvidence(t *testing.T, s Store) {
+// masksAndHeatmaps: every read returns masks. A heatmap's PNG comes only with a lookup by id or key; pages and watches
+// return its area.
+func masksAndHeatmaps(t *testing.T, s Store) {
 	e := Entry(1, inspection.Fail)
 	j := e.Judgement
 	j.Defects[0].Mask = inspection.EncodeMask(640, 480, 3, 4, 2, 2, []bool{true, false, true, true})
-	j.Heatmap = &inspection.Heatmap{PNG: []byte("\x89PNG\x00\xff picture"), Area: inspection.Box{X1: -0.5, X2: 640, Y2: 480}, Low: -3.25, High: 17}
+	j.Heatmap = &inspection.Heatmap{PNG: []byte("\x89PNG\x00\xff image"), Area: inspection.Box{X1: -0.5, X2: 640, Y2: 480}, Low: -3.25, High: 17}
 	late := Judgement(inspection.Review)
 	late.Role = inspection.RoleLate
 	commit(t, s, e, inspection.Entry{Key: e.Key, Judgement: &late})
-	commit(t, s, e) // the very same again, whose picture need not be read to see that
+	commit(t, s, e) // the very same again, whose image need not be read to see that
 
 	whole := []inspection.Judgement{*j, late}
 	light := []inspection.Judgement{*j, late}

@@ -48,10 +48,10 @@ func latest(t *testing.T, s Store, station, serial string) inspection.Part {
 func partsOfStations(t *testing.T, s Store) {
 	commit(t, s, of(shot{station: "S1", serial: "A", run: "r1", verdict: inspection.Fail}))
 	commit(t, s, of(shot{station: "S2", serial: "A", run: "r2", second: 60, verdict: inspection.Pass}))
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || inspection.MayPass(&p, inspection.PassageTerms{}).Yes {
+	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
 		t.Errorf("station 1: got %s, want FAIL, and no way on", p.Verdict)
 	}
-	if p := latest(t, s, "S2", "A"); p.Verdict != inspection.Pass || !inspection.MayPass(&p, inspection.PassageTerms{}).Yes {
+	if p := latest(t, s, "S2", "A"); p.Verdict != inspection.Pass || !inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
 		t.Errorf("station 2: got %s, want PASS", p.Verdict)
 	}
 	if _, err := s.LatestRun(t.Context(), "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {
@@ -183,7 +183,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 	if got, err := s.Part(t.Context(), gap.ID()); err != nil || got.ID != p.ID || p.ID != a.Key.ID() || p.Frames() != 3 {
 		t.Errorf("the lost frame finds part %s of %d frames, %v; want %s of 3", got.ID, p.Frames(), err, a.Key.ID())
 	}
-	// The frame comes after all: its view is known then, and what was said of it stays.
+	// The frame arrives after all: its view becomes known, and the earlier evidence stays.
 	came := of(shot{station: "S1", serial: "A", view: "side", verdict: inspection.Fail})
 	came.Key, came.Frame.Key = gap, gap
 	commit(t, s, came)
@@ -195,7 +195,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 	}
 }
 
-// announcedParts: what the camera told the gate comes before the frame, and the part is not made of it alone.
+// announcedParts: a camera's announcement arrives before the frame, and does not create a part by itself.
 func announcedParts(t *testing.T, s Store) {
 	e := of(shot{station: "S1", serial: "A", verdict: inspection.Pass})
 	commit(t, s, inspection.Entry{Key: e.Key, Received: e.Received, Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera}})
@@ -212,7 +212,7 @@ func closedParts(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
 	top := of(shot{station: "S1", serial: "A", run: "r", view: "top", views: both, verdict: inspection.Pass})
 	commit(t, s, top, of(shot{station: "S1", serial: "B", verdict: inspection.Pass}))
-	told := func() (ids []string) {
+	notified := func() (ids []string) {
 		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
 		if err != nil {
 			t.Fatal(err)
@@ -222,7 +222,7 @@ func closedParts(t *testing.T, s Store) {
 		}
 		return ids
 	}
-	if got := told(); !slices.Equal(got, []string{"B PASS"}) {
+	if got := notified(); !slices.Equal(got, []string{"B PASS"}) {
 		t.Errorf("others are told of %v, want the complete part alone", got)
 	}
 	if n, err := s.CloseParts(t.Context()); err != nil || n != 1 { // the suite's epoch is long ago
@@ -234,7 +234,7 @@ func closedParts(t *testing.T, s Store) {
 	if p := latest(t, s, "S1", "A"); !p.Closed || p.Verdict != inspection.Undetermined || !slices.Equal(p.Missing(), []string{"bottom"}) {
 		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", p.Closed, p.Verdict, p.Missing())
 	}
-	if got := told(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
+	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
 		t.Errorf("others are told of %v, want the closed part too", got)
 	}
 	commit(t, s, of(shot{station: "S1", serial: "A", run: "r", view: "bottom", second: 500, verdict: inspection.Pass}))

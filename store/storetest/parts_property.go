@@ -83,7 +83,7 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 	return keys
 }
 
-// checkFramesOfPart holds a part against its frames, and counts each frame in of.
+// checkFramesOfPart compares a part with its frames, and counts each frame in of.
 func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.Part, of map[inspection.ResultID]int) {
 	var verdicts []inspection.Verdict
 	for _, v := range p.Views {
@@ -99,12 +99,12 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 	if !p.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
-	if want := inspection.MostCareful(verdicts...); p.Verdict != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
+	if want := inspection.Strictest(verdicts...); p.Verdict != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
 		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
 	}
 }
 
-// checkPartFilter holds a random filter against all parts of a lot.
+// checkPartFilter checks a random filter against all parts of a lot.
 func checkPartFilter(rt *rapid.T, s Store, lot string, parts []inspection.Part) {
 	q := inspection.PartQuery{
 		Lot: lot, Station: rapid.SampledFrom([]string{"", "S1"}).Draw(rt, "of station"), Serial: rapid.SampledFrom([]string{"", lot + "A"}).Draw(rt, "of serial"),

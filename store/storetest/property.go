@@ -112,11 +112,11 @@ func anyOrder(t *testing.T, s Store) {
 	})
 }
 
-// opened checks that a list of what is open under a query holds what inspection.Open says, and counts it.
+// opened checks that a list of what is open under a query holds what inspection.NeedsReview says, and counts it.
 func opened(t *testing.T, rt *rapid.T, s Store, q inspection.Query) {
 	var want []inspection.FrameKey
 	for _, r := range all(t, s, q) {
-		if inspection.Open(r.Judgements, r.Announced, r.Dispositions) {
+		if inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions) {
 			want = append(want, r.Frame.Key)
 		}
 	}
@@ -134,9 +134,9 @@ func opened(t *testing.T, rt *rapid.T, s Store, q inspection.Query) {
 	}
 }
 
-// foldedAlways: after every single step the recorded effective verdict is the fold over the recorded evidence, evidence
-// never disappears, and without a person's word no verdict gets milder.
-func foldedAlways(t *testing.T, s Store) {
+// effectiveMatchesEvidence: after each step the stored verdict equals inspection.Effective of the stored evidence.
+// Evidence never disappears, and only a disposition makes a verdict milder.
+func effectiveMatchesEvidence(t *testing.T, s Store) {
 	round := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		round++
@@ -163,7 +163,7 @@ func foldedAlways(t *testing.T, s Store) {
 				if len(r.Judgements) < len(was.Judgements) || len(r.Announced) < len(was.Announced) || len(r.Dispositions) < len(was.Dispositions) {
 					rt.Fatalf("frame %s lost evidence", r.Frame.Key)
 				}
-				if counted(was) && len(r.Dispositions) == 0 && was.Effective.Verdict.MoreCareful(r.Effective.Verdict) {
+				if counted(was) && len(r.Dispositions) == 0 && was.Effective.Verdict.StricterThan(r.Effective.Verdict) {
 					rt.Fatalf("frame %s went from %s to the milder %s", r.Frame.Key, was.Effective.Verdict, r.Effective.Verdict)
 				}
 				if r.Revision < was.Revision {
@@ -174,8 +174,8 @@ func foldedAlways(t *testing.T, s Store) {
 	})
 }
 
-// counted reports whether the verdict stands on evidence that only grows. Nothing but a shadow's word is no evidence
-// yet, and an announced PASS counts as UNDETERMINED until the judgement that it announced is recorded.
+// counted reports whether the verdict rests on evidence that only grows. A shadow judgement is no evidence, and an
+// announced PASS counts as UNDETERMINED until its judgement is recorded.
 func counted(r inspection.Result) bool {
 	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool { return a.Verdict == inspection.Pass }) {
 		return false

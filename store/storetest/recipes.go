@@ -73,6 +73,6 @@ func recipeLists(t *testing.T, s Store) {
 	wrong := picture("top", "new")
 	wrong.Data = []byte("tampered")
 	if _, err := s.ImportRecipe(t.Context(), "board", "d9", []byte("x"), []inspection.Template{wrong}); !errors.Is(err, inspection.ErrInvalid) {
-		t.Errorf("a picture that is not its digest's: got %v, want ErrInvalid", err)
+		t.Errorf("an image that is not its digest's: got %v, want ErrInvalid", err)
 	}
 }

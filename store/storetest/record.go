@@ -153,7 +153,7 @@ func conflictingImage(t *testing.T, s Store) {
 	got := get(t, s, Key(1))
 	want := inspection.Effect{Verdict: inspection.Undetermined, Source: inspection.SourceRule, Reason: inspection.ReasonConflict}
 	if got.Effective != want {
-		t.Errorf("PASS twice of two pictures under one key: got %+v, want %+v", got.Effective, want)
+		t.Errorf("PASS twice of two images under one key: got %+v, want %+v", got.Effective, want)
 	}
 	if got.Image.XXH128 != Entry(1, inspection.Pass).Image.XXH128 {
 		t.Errorf("the recorded image changed to %s", got.Image.XXH128)
@@ -172,7 +172,7 @@ func conflictingImage(t *testing.T, s Store) {
 	commit(t, s, without(2), Entry(2, inspection.Pass), Entry(3, inspection.Pass), without(3))
 	for seq := uint64(2); seq <= 3; seq++ {
 		if got := get(t, s, Key(seq)); got.Effective.Verdict != inspection.Pass || len(got.Judgements) != 2 {
-			t.Errorf("frame %d, whose pictures are not known to differ: got %+v of %d judgements, want PASS of 2", seq, got.Effective, len(got.Judgements))
+			t.Errorf("frame %d, whose images are not known to differ: got %+v of %d judgements, want PASS of 2", seq, got.Effective, len(got.Judgements))
 		}
 	}
 }
@@ -232,9 +232,9 @@ func announcementFirst(t *testing.T, s Store) {
 }
 
 func drop(t *testing.T, s Store) {
-	told := inspection.Announcement{Verdict: inspection.Undetermined, Source: inspection.SourceCamera, Reason: inspection.ReasonSourceGap, At: epoch}
+	notified := inspection.Announcement{Verdict: inspection.Undetermined, Source: inspection.SourceCamera, Reason: inspection.ReasonSourceGap, At: epoch}
 	// the two may come in any order
-	commit(t, s, inspection.Entry{Key: Key(9), Received: epoch, Simulated: true, Announcement: &told})
+	commit(t, s, inspection.Entry{Key: Key(9), Received: epoch, Simulated: true, Announcement: &notified})
 	one := inspection.Drop{Key: Key(0), First: 9, Last: 9, Reason: "NO_IMAGE", Serial: "S-9", Recipe: "board", Detail: "9.png is empty", At: epoch}
 	commit(t, s, inspection.Entry{Received: epoch, Simulated: true, Drop: func() *inspection.Drop { one.Simulated = true; return &one }()})
 	if r := get(t, s, Key(9)); r.Frame.Serial != "S-9" || r.Frame.Recipe != "board" || r.Judgements[0].Detail != "NO_IMAGE: 9.png is empty" {

@@ -95,9 +95,9 @@ func serialsOfRuns(t *testing.T, s Store) {
 	}
 }
 
-// wordsOnParts: one word turns a part whose pictures are all there, others are told once, and a missing view stays
+// partDispositions: one disposition changes a complete part's verdict and causes one event. A missing view stays
 // missing.
-func wordsOnParts(t *testing.T, s Store) {
+func partDispositions(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
 	top := of(shot{station: "S1", serial: "A", run: "r", view: "top", views: both, verdict: inspection.Fail})
 	commit(t, s, top)
@@ -146,6 +146,6 @@ func checkNoDispositionOfAGap(t *testing.T, s Store, good inspection.Disposition
 	gap := Key(8_000_000)
 	commit(t, s, inspection.Entry{Key: gap, Drop: &inspection.Drop{Key: gap, First: gap.Seq, Last: gap.Seq, Reason: "QUEUE_FULL", Serial: "LOST"}})
 	if _, err := s.DisposePart(t.Context(), gap.ID(), good); !errors.Is(err, inspection.ErrRefused) {
-		t.Errorf("a part without any picture: got %v, want ErrRefused", err)
+		t.Errorf("a part without any image: got %v, want ErrRefused", err)
 	}
 }

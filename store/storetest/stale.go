@@ -113,8 +113,8 @@ func stalePartDispositions(t *testing.T, s Store) {
 	}
 }
 
-// unseenPictures: judged_good does not cover a bad picture that comes after it.
-func unseenPictures(t *testing.T, s Store) {
+// unseenImages: judged_good does not cover a bad image that comes after it.
+func unseenImages(t *testing.T, s Store) {
 	gap := func(seq uint64) inspection.Entry {
 		return inspection.Entry{Key: Key(seq), Drop: &inspection.Drop{Key: Key(seq), First: seq, Last: seq, Reason: "QUEUE_FULL"}}
 	}
@@ -126,8 +126,8 @@ func unseenPictures(t *testing.T, s Store) {
 	}{
 		"a lost frame comes, and is bad":  {gap(1), Entry(1, inspection.Fail), inspection.Fail},
 		"a lost frame comes, and is good": {gap(2), Entry(2, inspection.Pass), inspection.Pass},
-		"the same picture again":          {Entry(3, inspection.Fail), Entry(3, inspection.Fail), inspection.Pass},
-		"another picture under the key":   {one, another, inspection.Fail},
+		"the same image again":            {Entry(3, inspection.Fail), Entry(3, inspection.Fail), inspection.Pass},
+		"another image under the key":     {one, another, inspection.Fail},
 	} {
 		commit(t, s, c.first)
 		for i, want := range []inspection.Verdict{c.want, inspection.Pass} { // the second time it is known

@@ -15,7 +15,7 @@ import (
 type Store interface {
 	inspection.Evidence
 	Commit(ctx context.Context, entries []inspection.Entry) error
-	Dispose(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Result, error)
+	Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error)
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
@@ -29,7 +29,7 @@ type Store interface {
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
-	DisposePart(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Part, error)
+	DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error)
 	CloseParts(ctx context.Context) (closed int, err error)
 }
 
@@ -37,7 +37,7 @@ type Store interface {
 func Run(t *testing.T, open func(t *testing.T) Store) {
 	for name, test := range map[string]func(*testing.T, Store){
 		"round trip":                    roundTrip,
-		"masks and heatmaps":            picturedEvidence,
+		"masks and heatmaps":            masksAndHeatmaps,
 		"any text":                      anyText,
 		"all or none":                   allOrNone,
 		"refusals":                      refusals,
@@ -47,11 +47,11 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"announcement before frame":     announcementFirst,
 		"drop":                          drop,
 		"disposition":                   disposition,
-		"words of one call":             wordsOfOneCall,
+		"words of one call":             dispositionsOfOneCall,
 		"stale dispositions":            staleDispositions,
 		"stale dispositions of parts":   stalePartDispositions,
 		"dispositions without revision": dispositionsWithoutRevision,
-		"dispositions before a picture": unseenPictures,
+		"dispositions before an image":  unseenImages,
 		"what is open":                  whatIsOpen,
 		"filters":                       filters,
 		"paging":                        paging,
@@ -62,7 +62,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"watch filter":                  watchFilter,
 		"recipe revisions":              recipeRevisions,
 		"any order gives one result":    anyOrder,
-		"effective verdict is a fold":   foldedAlways,
+		"effective verdict is a fold":   effectiveMatchesEvidence,
 		"lists agree with the record":   listsAgree,
 		"concurrent commits all count":  concurrentCommits,
 		"parts of stations":             partsOfStations,
@@ -77,7 +77,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"runs of later serials":         laterRuns,
 		"serials that are read later":   laterSerials,
 		"a run's frames get its serial": serialsOfRuns,
-		"words on parts":                wordsOnParts,
+		"words on parts":                partDispositions,
 	} {
 		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) { test(t, open(t)) })
 	}

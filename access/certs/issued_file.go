@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// line is an act as issued.json has it.
-type line struct {
+// issuedRow is one element of issued.json.
+type issuedRow struct {
 	Serial string          `json:"serial"`
 	Count  int             `json:"count"`
 	By     string          `json:"by"`
@@ -21,19 +21,19 @@ type line struct {
 	Body   json.RawMessage `json:"certificate"`
 }
 
-// readRegister reads issued.json. Where there is none, nobody has a certificate.
-func readRegister(path string) ([]entry, error) {
+// readIssued reads issued.json. A missing file means that none were issued.
+func readIssued(path string) ([]entry, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	var lines []line
+	var lines []issuedRow
 	if err == nil {
 		err = json.Unmarshal(text, &lines)
 	}
 	entries := make([]entry, len(lines))
 	for i, l := range lines {
-		var body bytes.Buffer // as it was before the file was laid out for people: nodes compare acts byte by byte
+		var body bytes.Buffer // undo the indentation: nodes compare acts byte by byte
 		if err = json.Compact(&body, l.Body); err != nil {
 			break
 		}
@@ -42,20 +42,20 @@ func readRegister(path string) ([]entry, error) {
 		}
 	}
 	if err != nil { // without it, revoked certificates would count again
-		return nil, fmt.Errorf("read who got certificates, in %s: %w: put it back from a backup; or remove its whole folder, and make all credentials anew", path, err)
+		return nil, fmt.Errorf("read the issued certificates in %s: %w: restore it from a backup; or remove its whole folder, and create all credentials again", path, err)
 	}
 	return entries, nil
 }
 
-// register records who has certificates. changing is held.
-func (k *Keeper) register(entries []entry) error {
-	lines := make([]line, len(entries))
+// saveIssued writes issued.json. The caller holds changing.
+func (k *Manager) saveIssued(entries []entry) error {
+	lines := make([]issuedRow, len(entries))
 	for i, e := range entries {
-		lines[i] = line{e.act.Name, e.act.Count, e.act.By, e.act.At, e.act.Body}
+		lines[i] = issuedRow{e.act.Name, e.act.Count, e.act.By, e.act.At, e.act.Body}
 	}
 	text, err := json.MarshalIndent(lines, "", "  ")
 	if err != nil {
-		return fmt.Errorf("write who got certificates: %w", err)
+		return fmt.Errorf("write the issued certificates: %w", err)
 	}
 	if err := writeFile(k.cfg.issuedFile(), text); err != nil {
 		return err

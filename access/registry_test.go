@@ -20,7 +20,7 @@ import (
 )
 
 // open opens the book of a data directory; done closes both.
-func open(t *testing.T, dir string) (b *access.Book, done func()) {
+func open(t *testing.T, dir string) (b *access.Registry, done func()) {
 	t.Helper()
 	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
@@ -38,7 +38,7 @@ func open(t *testing.T, dir string) (b *access.Book, done func()) {
 	return b, done
 }
 
-func create(t *testing.T, b *access.Book, p access.Principal, expires time.Time) string {
+func create(t *testing.T, b *access.Registry, p access.Principal, expires time.Time) string {
 	t.Helper()
 	key, err := b.Create(t.Context(), "anna", p, expires)
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// texts are the plant's own files as they are on disk. Those that were not named are empty.
-type texts struct{ cert, key, clientCA string }
+// pemFiles holds the contents of the plant's files. Those that are not configured are empty.
+type pemFiles struct{ cert, key, clientCA string }
 
-// read reads the plant's own files through all links, as Kubernetes swaps them.
-func (c Config) read() (t texts, err error) {
+// read reads the plant's files. It follows symbolic links, which Kubernetes swaps on renewal.
+func (c Config) read() (t pemFiles, err error) {
 	for _, f := range []struct {
 		setting, path string
 		text          *string
@@ -27,15 +27,15 @@ func (c Config) read() (t texts, err error) {
 		}
 		text, err := os.ReadFile(f.path)
 		if err != nil {
-			return texts{}, fmt.Errorf("%s: %w: let it name a PEM file that the node's user may read", f.setting, err)
+			return pemFiles{}, fmt.Errorf("%s: %w: name a PEM file that the node's user may read", f.setting, err)
 		}
 		*f.text = string(inspection.PlainText(text))
 	}
 	return t, nil
 }
 
-// pair returns the node's certificate with its key. An error where they are not of each other, as between two writes.
-func (t texts) pair() (*tls.Certificate, error) {
+// pair returns the node's certificate with its key. It fails if they do not match, as between two writes.
+func (t pemFiles) pair() (*tls.Certificate, error) {
 	if strings.Contains(t.key, "ENCRYPTED") {
 		return nil, fmt.Errorf("%w: tls.key has a password, which nobody could give when the node starts: write it without one, with 'openssl pkey -in KEY -out NEW'", inspection.ErrInvalid)
 	}
@@ -47,7 +47,7 @@ func (t texts) pair() (*tls.Certificate, error) {
 }
 
 // chain returns the certificates of tls.cert.
-func (t texts) chain() ([]*x509.Certificate, error) {
+func (t pemFiles) chain() ([]*x509.Certificate, error) {
 	chain, err := decode([]byte(t.cert))
 	if err != nil {
 		return nil, fmt.Errorf("%w: tls.cert: %w", inspection.ErrInvalid, err)
@@ -55,8 +55,8 @@ func (t texts) chain() ([]*x509.Certificate, error) {
 	return chain, nil
 }
 
-// callers returns the CAs of tls.client_ca, and what its revocation lists name.
-func (t texts) callers() (cas []*x509.Certificate, revoked map[string]bool, err error) {
+// clientCAs returns the CAs in tls.client_ca and the certificates that its CRLs revoke.
+func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool, err error) {
 	if t.clientCA == "" {
 		return nil, nil, nil
 	}
@@ -64,7 +64,7 @@ func (t texts) callers() (cas []*x509.Certificate, revoked map[string]bool, err 
 		err = errors.New("there is no certificate in it")
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: tls.client_ca: %w: let it hold certificates of CAs as PEM", inspection.ErrInvalid, err)
+		return nil, nil, fmt.Errorf("%w: tls.client_ca: %w: put the CA certificates in it as PEM", inspection.ErrInvalid, err)
 	}
 	revoked = map[string]bool{}
 	for rest := []byte(t.clientCA); ; {
@@ -88,8 +88,8 @@ func (t texts) callers() (cas []*x509.Certificate, revoked map[string]bool, err 
 	}
 }
 
-// roots returns what a caller must trust to know a chain: its roots among more and what this machine trusts. false
-// where there are none: then it is the last certificate that is there.
+// roots returns the trust anchors of a chain, from the chain itself, more, or the system pool. If there are none, it
+// returns the chain's last certificate and false.
 func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete bool) {
 	anchors, between := x509.NewCertPool(), x509.NewCertPool()
 	for _, c := range slices.Concat(chain, more) {
@@ -99,7 +99,7 @@ func roots(chain, more []*x509.Certificate) (found []*x509.Certificate, complete
 			between.AddCert(c)
 		}
 	}
-	for _, pool := range []*x509.CertPool{anchors, nil} { // nil: this machine's
+	for _, pool := range []*x509.CertPool{anchors, nil} { // nil: the system pool
 		paths, err := chain[0].Verify(x509.VerifyOptions{Roots: pool, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 		if err != nil {
 			continue

@@ -41,7 +41,7 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 	return &p, nil
 }
 
-// viewTally is how the count of a view is kept.
+// viewTally is the stored form of a view's counters.
 type viewTally struct {
 	View   string `json:"v,omitempty"`
 	Frames [4]int `json:"n"` // by inspection.Verdict
@@ -61,7 +61,7 @@ func readPart(ctx context.Context, q querier, terms string, args ...any) (*partR
 	return ps[0], nil
 }
 
-// The terms that find a run. Each is a look-up, however many runs a serial has.
+// The terms that find a run. Each is a lookup, however many runs a serial has.
 const (
 	ofSerial    = "INDEXED BY parts_current WHERE p.serial = ?1 AND p.line = ?2 AND p.station = ?3 AND p.serial <> ''"
 	latestRun   = ofSerial + " AND p.superseded_by = 0 AND p.replaced = 0"
@@ -69,8 +69,8 @@ const (
 	namedRun    = "INDEXED BY parts_run WHERE p.run_id = ?1 AND p.serial = ?2 AND p.line = ?3 AND p.station = ?4 AND p.run_id <> '' ORDER BY p.n DESC"
 )
 
-// enter counts a frame in its part. n is that of its result, revision that of the change.
-func (t *tx) enter(to placement, m member, n int64, revision uint64, v inspection.Verdict) error {
+// addToPart counts a frame in its part. n is that of its result, revision that of the change.
+func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspection.Verdict) error {
 	p, f, at := to.part, m.frame, time.UnixMicro(m.received).UTC()
 	var recipe inspection.RecipeRef
 	if m.judged != nil {
@@ -100,7 +100,7 @@ func (t *tx) enter(to placement, m member, n int64, revision uint64, v inspectio
 	return t.saveRun(p, to.others, runChange{before: before, revision: revision, insert: isNew, joins: isNew})
 }
 
-// changePart changes a part that is there, under a revision.
+// changePart applies change to an existing part, under a revision.
 func (t *tx) changePart(part int64, revision uint64, change func(p *partRow)) error {
 	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", part)
 	if err != nil {
@@ -123,14 +123,14 @@ func (t *tx) resaveRun(p *partRow, before inspection.Part, revision uint64) erro
 	return t.saveRun(p, others, runChange{before: before, revision: revision})
 }
 
-// recount counts a frame of a part again, whose verdict was another one.
+// recount updates a part after the verdict of one of its frames changed.
 func (t *tx) recount(r *row, was inspection.Verdict, revision uint64) error {
 	view, e := r.Frame.View, r.Effective
 	if counts, err := t.copyCounts(r); err != nil {
 		return err
 	} else if counts {
 		r.duplicate = false
-		open := inspection.Open(r.Judgements, r.Announced, r.Dispositions)
+		open := inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
 		if _, err := t.exec("UPDATE results SET duplicate = 0, open = ?2 WHERE n = ?1", r.n, open); err != nil {
 			return err
 		}
@@ -155,11 +155,11 @@ func (p *partRow) cover(received time.Time) {
 	}
 }
 
-// place finds the part of a result that was known by its key alone. A result that has one stays in it.
-func (t *tx) place(r *row, m member) error {
+// assignPart finds the part of a former stub. A result that has a part stays in it.
+func (t *tx) assignPart(r *row, m member) error {
 	m.received = r.Received.UnixMicro()
 	v := r.Effective.Verdict
-	revision, err := t.next()
+	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (t *tx) place(r *row, m member) error {
 	}
 	r.part, r.duplicate = to.copyOf, to.copyOf != 0
 	if to.part != nil {
-		if err := t.enter(to, m, r.n, revision, v); err != nil {
+		if err := t.addToPart(to, m, r.n, revision, v); err != nil {
 			return err
 		}
 		r.part = to.part.n
@@ -188,12 +188,12 @@ var insertPart = insertInto("parts", "n, line, station, serial, run_id, run, lot
 	"other_recipe, verdict, complete, closed, replaced, asked, views, began, first, last, until, revision, event",
 	"run_order, deadline, superseded_by, serial_in_doubt")
 
-// writePart writes a part that was before and changed under a revision.
+// writePart writes a part under a revision. before is its previous state.
 func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
 	t.invalidatePart(p)
 	p.Revision = revision
 	t.noteStopped(&p.Part, &before)
-	if p.Tell(before) {
+	if p.ShouldNotify(before) {
 		p.Event = revision
 	}
 	tallies := make([]viewTally, len(p.Views))
@@ -234,17 +234,17 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 	return nil
 }
 
-// closeAtOnce is how many parts are closed in one transaction, for which frames wait.
-const closeAtOnce = 200
+// closeBatch is how many parts are closed in one transaction, for which frames wait.
+const closeBatch = 200
 
-// CloseParts closes the parts that are not complete although their time is over, and returns how many there were.
+// CloseParts closes incomplete parts whose timeout has passed, and returns their number.
 func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 	for {
 		n, err := s.closeSome(ctx)
 		if err != nil {
 			return closed, fmt.Errorf("store: close parts: %w", err)
 		}
-		if closed += n; n < closeAtOnce {
+		if closed += n; n < closeBatch {
 			return closed, nil
 		}
 	}
@@ -253,7 +253,7 @@ func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 func (s *Store) closeSome(ctx context.Context) (n int, err error) {
 	const due = "INDEXED BY parts_waiting WHERE p.complete = 0 AND p.closed = 0 AND p.deadline <= ?1"
 	now := int64(s.Now())
-	err = s.snapshot(ctx, s.own, func(q querier) error { // mostly there is none, and the writer is left in peace
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error { // usually there is none: avoid the write lock
 		rows, err := q.QueryContext(ctx, "SELECT p.n FROM parts p "+due+" LIMIT 1", now)
 		if err != nil {
 			return err
@@ -267,12 +267,12 @@ func (s *Store) closeSome(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 	if err := s.w.transact(ctx, func(t *tx) error {
-		ps, err := readParts(t.ctx, t, "SELECT "+partColumns+" FROM parts p "+due+" ORDER BY p.deadline LIMIT ?2", now, closeAtOnce)
+		ps, err := readParts(t.ctx, t, "SELECT "+partColumns+" FROM parts p "+due+" ORDER BY p.deadline LIMIT ?2", now, closeBatch)
 		if err != nil {
 			return err
 		}
 		for _, p := range ps {
-			revision, err := t.next()
+			revision, err := t.nextRevision()
 			if err != nil {
 				return err
 			}
@@ -285,6 +285,6 @@ func (s *Store) closeSome(ctx context.Context) (n int, err error) {
 	}); err != nil {
 		return 0, err
 	}
-	s.changes.announce()
+	s.changes.notify()
 	return n, nil
 }

@@ -34,7 +34,7 @@ func (s *Store) mark(ctx context.Context, marks []mark) error {
 	return nil
 }
 
-// readMarked reads the columns that a mark needs; sql.ErrNoRows where there is no such result.
+// readMarked reads the columns that a mark needs; sql.ErrNoRows if there is no such result.
 func readMarked(ctx context.Context, q querier, id inspection.ResultID) (*row, error) {
 	rows, err := q.QueryContext(ctx, `SELECT n, simulated, effective_verdict, image_state, image_size, image_node,
 		image_xxh128 FROM results WHERE id = ?1`, id)
@@ -77,9 +77,9 @@ func (t *tx) moveImage(r *row, m mark, holder string) error {
 		r.n, m.to.String(), m.ref, m.sha256, holder); err != nil {
 		return err
 	}
-	t.count(r.account(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.count(r.tallyScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
 	r.Image.Node = holder
-	t.count(r.account(), r.Effective.Verdict, m.to.String(), +1, r.Image.Size)
+	t.count(r.tallyScope(), r.Effective.Verdict, m.to.String(), +1, r.Image.Size)
 	return nil
 }
 
@@ -102,7 +102,7 @@ func (s *Store) readImages(ctx context.Context, terms string, args ...any) ([]im
 // queryImages runs a query for the images of all nodes.
 func (s *Store) queryImages(ctx context.Context, terms string, args ...any) ([]imageRow, error) {
 	var out []imageRow
-	err := s.snapshot(ctx, s.own, func(q querier) (err error) {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
 		out, err = readAll(ctx, q, func(rows *sql.Rows) (r imageRow, err error) {
 			err = rows.Scan(&r.n, &r.id, &r.ref, &r.size, &r.xxh128, &r.state, &r.node)
 			return r, err

@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Account is a person who logs in at the page.
+// Account is a user of the review page.
 type Account struct {
 	Principal
 	Created time.Time `json:"created"`
@@ -40,21 +40,21 @@ const (
 	// beside it.
 	minPassword = 8
 	maxPassword = 1000
-	// slowest is how long a name has to wait after many wrong passwords. It is never locked out: an operator must get
-	// to the station.
-	slowest = 5 * time.Second
-	// slowestAddress is the same for an address. It keeps a flood of names from filling a core with hashes, and is
-	// short because the users of a proxy share it.
-	slowestAddress = time.Second
+	// maxNameDelay caps the backoff after wrong passwords for one name. There is no lockout, because an operator must
+	// be able to reach the station.
+	maxNameDelay = 5 * time.Second
+	// maxAddressDelay caps the backoff for one address, which limits the CPU that a login flood takes. It is short
+	// because users behind a proxy share it.
+	maxAddressDelay = time.Second
 	// addressQueueLimit is how long an attempt waits behind others from its address.
 	addressQueueLimit = 10 * time.Second
 )
 
-// people knows the accounts and who is logged in.
-type people struct {
-	register
+// userTable holds accounts and sessions.
+type userTable struct {
+	actTable
 	log     *slog.Logger
-	hashing chan struct{} // holds one: a hash takes a core and 64 MiB for a tenth of a second, and frames need both
+	hashing chan struct{} // semaphore of one: a hash takes a core and 64 MiB for 0.1 s, which inference needs
 
 	byName, byAddress *throttle
 
@@ -63,31 +63,31 @@ type people struct {
 	sessions map[string]*session // by the digest of their token
 }
 
-// session is somebody who logged in.
+// session is one login.
 type session struct {
-	who   Principal
-	valid context.Context
-	end   context.CancelCauseFunc
-	idle  *time.Timer
+	principal Principal
+	valid     context.Context
+	cancel    context.CancelCauseFunc
+	idle      *time.Timer
 }
 
-func newPeople(ledger Ledger, log *slog.Logger) *people {
-	p := &people{log: log, hashing: make(chan struct{}, 1), accounts: map[string]Account{}, sessions: map[string]*session{}}
-	p.byName, p.byAddress = newThrottle(slowest), newThrottle(slowestAddress)
-	p.register = register{kind: accountKind, ledger: ledger, enter: p.enter, acts: map[string]inspection.Act{}}
+func newUserTable(store Store, log *slog.Logger) *userTable {
+	p := &userTable{log: log, hashing: make(chan struct{}, 1), accounts: map[string]Account{}, sessions: map[string]*session{}}
+	p.byName, p.byAddress = newThrottle(maxNameDelay), newThrottle(maxAddressDelay)
+	p.actTable = actTable{kind: accountKind, store: store, apply: p.applyAccount, acts: map[string]inspection.Act{}}
 	return p
 }
 
-func (p *people) close() {
+func (p *userTable) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for token := range p.sessions {
-		p.drop(token, inspection.ErrClosed)
+		p.endSession(token, inspection.ErrClosed)
 	}
 }
 
-// enter puts an act on an account in force. Who is logged in by an older one has to log in again.
-func (p *people) enter(act inspection.Act) {
+// applyAccount activates a new version of an account and ends its sessions.
+func (p *userTable) applyAccount(act inspection.Act) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.accounts, act.Name)
@@ -99,24 +99,24 @@ func (p *people) enter(act inspection.Act) {
 		p.accounts[act.Name] = a
 	}
 	for token, s := range p.sessions {
-		if s.who.Name == act.Name {
-			p.drop(token, fmt.Errorf("%w: the account of %s was changed: log in again", inspection.ErrUnauthenticated, act.Name))
+		if s.principal.Name == act.Name {
+			p.endSession(token, fmt.Errorf("%w: the account of %s was changed: log in again", inspection.ErrUnauthenticated, act.Name))
 		}
 	}
 }
 
-// drop ends a session. mu is held.
-func (p *people) drop(token string, why error) {
+// endSession ends a session. mu is held.
+func (p *userTable) endSession(token string, why error) {
 	if s := p.sessions[token]; s != nil {
 		delete(p.sessions, token)
 		s.idle.Stop()
-		s.end(why)
+		s.cancel(why)
 	}
 }
 
 // hashPassword computes argon2id with 64 MiB and three passes, as RFC 9106 recommends where memory is short, but by one
 // thread instead of four: they would take cores from a line.
-func (p *people) hashPassword(ctx context.Context, password string, salt []byte) ([]byte, error) {
+func (p *userTable) hashPassword(ctx context.Context, password string, salt []byte) ([]byte, error) {
 	select {
 	case p.hashing <- struct{}{}:
 		defer func() { <-p.hashing }()
@@ -126,9 +126,9 @@ func (p *people) hashPassword(ctx context.Context, password string, salt []byte)
 	}
 }
 
-// AddAccount lets a person log in with a password. ErrExists where there is an account of that name, ErrInvalid.
-func (b *Book) AddAccount(ctx context.Context, by string, who Principal, password string) error {
-	p := b.people
+// AddAccount creates a password account. It returns ErrExists if the name is in use, or ErrInvalid.
+func (b *Registry) AddAccount(ctx context.Context, by string, who Principal, password string) error {
+	p := b.users
 	if err := who.Validate(); err != nil {
 		return err
 	}
@@ -138,8 +138,8 @@ func (b *Book) AddAccount(ctx context.Context, by string, who Principal, passwor
 	if utf8.RuneCountInString(password) < minPassword || len(password) > maxPassword {
 		return fmt.Errorf("%w: the password has %d characters: choose one of %d or more", inspection.ErrInvalid, utf8.RuneCountInString(password), minPassword)
 	}
-	p.deciding.Lock()
-	defer p.deciding.Unlock()
+	p.writeMu.Lock()
+	defer p.writeMu.Unlock()
 	if a, ok := p.find(who.Name); ok && !a.Removed {
 		return fmt.Errorf("%w: %s has an account: remove it first with 'assay users remove %s'", inspection.ErrExists, who.Name, who.Name)
 	}
@@ -149,25 +149,25 @@ func (b *Book) AddAccount(ctx context.Context, by string, who Principal, passwor
 	if a.Hash, err = p.hashPassword(ctx, password, a.Salt); err != nil {
 		return err
 	}
-	return p.decide(ctx, by, who.Name, a)
+	return p.record(ctx, by, who.Name, a)
 }
 
-// RemoveAccount ends an account and who is logged in by it. ErrNotFound where there is none of that name.
-func (b *Book) RemoveAccount(ctx context.Context, by, name string) error {
-	p := b.people
-	p.deciding.Lock()
-	defer p.deciding.Unlock()
+// RemoveAccount removes an account and ends its sessions. It returns ErrNotFound for an unknown name.
+func (b *Registry) RemoveAccount(ctx context.Context, by, name string) error {
+	p := b.users
+	p.writeMu.Lock()
+	defer p.writeMu.Unlock()
 	a, ok := p.find(name)
 	if !ok || a.Removed {
-		return fmt.Errorf("account %q: %w: 'assay users list' shows those that there are", name, inspection.ErrNotFound)
+		return fmt.Errorf("account %q: %w: 'assay users list' shows the existing ones", name, inspection.ErrNotFound)
 	}
 	a.Removed, a.Salt, a.Hash = true, nil, nil
-	return p.decide(ctx, by, name, a)
+	return p.record(ctx, by, name, a)
 }
 
 // Accounts returns the accounts by name, without those that were removed, and without their hashes.
-func (b *Book) Accounts() []Account {
-	p := b.people
+func (b *Registry) Accounts() []Account {
+	p := b.users
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var all []Account
@@ -181,15 +181,15 @@ func (b *Book) Accounts() []Account {
 	return all
 }
 
-func (p *people) find(name string) (Account, bool) {
+func (p *userTable) find(name string) (Account, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a, ok := p.accounts[name]
 	return a, ok
 }
 
-// errWrong does not say which of the two it is.
-var errWrong = fmt.Errorf("%w: name or password is wrong", inspection.ErrUnauthenticated)
+// errBadLogin does not reveal whether the name exists.
+var errBadLogin = fmt.Errorf("%w: name or password is wrong", inspection.ErrUnauthenticated)
 
 var errLoginQueue = fmt.Errorf("%w: too many logins from your address are waiting: try again", inspection.ErrOverloaded)
 
@@ -197,8 +197,8 @@ var errLoginQueue = fmt.Errorf("%w: too many logins from your address are waitin
 // last call. from is the client's address without its port. Each address and each name, known or not, gets one attempt
 // at a time, so a flood from one address is at most one attempt ahead of anybody else. ErrUnauthenticated;
 // ErrOverloaded after 10 s in the queue of the address.
-func (b *Book) LogIn(ctx context.Context, from, name, password string) (token string, who Principal, err error) {
-	p := b.people
+func (b *Registry) LogIn(ctx context.Context, from, name, password string) (token string, who Principal, err error) {
+	p := b.users
 	name = inspection.CleanName(name)
 	queued, cancel := context.WithTimeoutCause(ctx, addressQueueLimit, errLoginQueue)
 	defer cancel()
@@ -212,49 +212,49 @@ func (b *Book) LogIn(ctx context.Context, from, name, password string) (token st
 	if err != nil {
 		return "", Principal{}, err
 	}
-	return p.begin(a)
+	return p.startSession(a)
 }
 
-func (p *people) checkPassword(ctx context.Context, name, password string) (Account, error) {
+func (p *userTable) checkPassword(ctx context.Context, name, password string) (Account, error) {
 	a, ok := p.find(name)
 	salt := a.Salt
 	if !ok || a.Removed || len(password) > maxPassword {
-		password, salt = "", make([]byte, 16) // takes as long, so that nobody learns who has an account
+		password, salt = "", make([]byte, 16) // hash anyway, so that timing does not reveal which accounts exist
 	}
 	hash, err := p.hashPassword(ctx, password, salt)
 	if err != nil {
 		return Account{}, err
 	}
 	if !ok || a.Removed || subtle.ConstantTimeCompare(hash, a.Hash) != 1 {
-		return Account{}, errWrong
+		return Account{}, errBadLogin
 	}
 	return a, nil
 }
 
-func (p *people) begin(a Account) (string, Principal, error) {
+func (p *userTable) startSession(a Account) (string, Principal, error) {
 	var bits [32]byte
 	_, _ = rand.Read(bits[:]) // never fails
 	token := base64.RawURLEncoding.EncodeToString(bits[:])
-	s := &session{who: a.Principal}
-	s.valid, s.end = context.WithCancelCause(context.Background())
+	s := &session{principal: a.Principal}
+	s.valid, s.cancel = context.WithCancelCause(context.Background())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now := p.accounts[a.Name]; now.Removed || !now.At.Equal(a.At) {
-		return "", Principal{}, errWrong // it was changed while the password was looked at
+		return "", Principal{}, errBadLogin // the account changed during the password check
 	}
 	s.idle = time.AfterFunc(idleLimit, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.drop(digest(token), fmt.Errorf("%w: nothing came from %s for %v: log in again", inspection.ErrUnauthenticated, a.Name, idleLimit))
+		p.endSession(digest(token), fmt.Errorf("%w: the session of %s was idle for %v: log in again", inspection.ErrUnauthenticated, a.Name, idleLimit))
 	})
 	p.sessions[digest(token)] = s
 	return token, a.Principal, nil
 }
 
-// Session returns who logged in with a token, and a context that ends with the session, for the reason that its cause
-// says. ErrUnauthenticated where there is none.
-func (b *Book) Session(token string) (Principal, context.Context, error) {
-	p := b.people
+// Session returns the principal of a session token, and a context that is cancelled with a cause when the session ends.
+// It returns ErrUnauthenticated for an unknown token.
+func (b *Registry) Session(token string) (Principal, context.Context, error) {
+	p := b.users
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.sessions[digest(token)]
@@ -262,13 +262,13 @@ func (b *Book) Session(token string) (Principal, context.Context, error) {
 		return Principal{}, nil, fmt.Errorf("%w: you are not logged in any more: log in again", inspection.ErrUnauthenticated)
 	}
 	s.idle.Reset(idleLimit)
-	return s.who, s.valid, nil
+	return s.principal, s.valid, nil
 }
 
-// LogOut ends a session. One that is over stays so.
-func (b *Book) LogOut(token string) {
-	p := b.people
+// LogOut ends a session. It is idempotent.
+func (b *Registry) LogOut(token string) {
+	p := b.users
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.drop(digest(token), errors.New("logged out"))
+	p.endSession(digest(token), errors.New("logged out"))
 }

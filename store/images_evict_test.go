@@ -35,7 +35,7 @@ func twoKept(t *testing.T, log *bytes.Buffer) (*Images, []imageRow) {
 		if err := s.Commit(t.Context(), []inspection.Entry{e}); err != nil {
 			t.Fatal(err)
 		}
-		im.Keep(Picture{ID: e.Key.ID(), Key: e.Key, Received: e.Received, Info: e.Image, Data: inspection.NewBuffer(nil, data)})
+		im.Keep(PendingImage{ID: e.Key.ID(), Key: e.Key, Received: e.Received, Info: e.Image, Data: inspection.NewBuffer(nil, data)})
 	}
 	deadline := time.Now().Add(30 * time.Second)
 	for {
@@ -60,7 +60,7 @@ func TestImagesOpenWhileGivenUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := im.giveUp(t.Context(), rows, "budget"); err != nil {
+	if err := im.evict(t.Context(), rows, "budget"); err != nil {
 		t.Fatal(err)
 	}
 	_, got, err := im.openKept(t.Context(), rows[0].id, info)
@@ -83,14 +83,14 @@ func TestImagesGiveUpGoesOn(t *testing.T) {
 	if err := errors.Join(os.Remove(stuck), os.MkdirAll(filepath.Join(stuck, "in the way"), 0o750)); err != nil {
 		t.Fatal(err)
 	}
-	if err := im.giveUp(t.Context(), rows, "budget"); err == nil {
+	if err := im.evict(t.Context(), rows, "budget"); err == nil {
 		t.Error("a file that is left is no error")
 	}
 	if _, err := os.Stat(filepath.Join(im.dir, rows[1].ref)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the other file: got %v, want it removed", err)
 	}
 	var m dto.Metric
-	if err := im.m.given.WithLabelValues("shed", "budget").Write(&m); err != nil || m.GetCounter().GetValue() != 2 {
+	if err := im.m.discarded.WithLabelValues("shed", "budget").Write(&m); err != nil || m.GetCounter().GetValue() != 2 {
 		t.Errorf("%v images are counted as given up, %v; want 2", m.GetCounter().GetValue(), err)
 	}
 }

@@ -102,9 +102,9 @@ func ended(valid context.Context, t *testing.T) error {
 }
 
 func TestSessionsEnd(t *testing.T) {
-	for how, end := range map[string]func(b *access.Book, token string) error{
-		"log out":             func(b *access.Book, token string) error { b.LogOut(token); return nil },
-		"the account removed": func(b *access.Book, _ string) error { return b.RemoveAccount(t.Context(), "root", "anna") },
+	for how, end := range map[string]func(b *access.Registry, token string) error{
+		"log out":             func(b *access.Registry, token string) error { b.LogOut(token); return nil },
+		"the account removed": func(b *access.Registry, _ string) error { return b.RemoveAccount(t.Context(), "root", "anna") },
 	} {
 		b, _ := open(t, t.TempDir())
 		if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
@@ -189,7 +189,7 @@ func TestAccountsAreLearned(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := create(t, here, top, time.Time{})
-	there.Learn(here.Acts())
+	there.Merge(here.Acts())
 	if _, _, err := there.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
 		t.Errorf("an account of another node: got %v", err)
 	}
@@ -200,7 +200,7 @@ func TestAccountsAreLearned(t *testing.T) {
 	if err := here.Revoke(t.Context(), "root", "top"); err != nil {
 		t.Fatal(err)
 	}
-	there.Learn(here.Acts())
+	there.Merge(here.Acts())
 	_ = ended(valid, t)
 	if len(inspection.NewerActs(here.Acts(), there.Acts()))+len(inspection.NewerActs(there.Acts(), here.Acts())) > 0 {
 		t.Error("two nodes that know the same have another digest")
@@ -225,7 +225,7 @@ func TestInvitationIsUsedOnce(t *testing.T) {
 
 func TestADecisionDoesNotReplaceOneThatItsNodeHasNotSeen(t *testing.T) {
 	shared, anna := &acts{}, access.Principal{Name: "anna", Role: access.Viewer}
-	var books [2]*access.Book
+	var books [2]*access.Registry
 	for i := range books {
 		b, err := access.Open(t.Context(), shared, slog.New(slog.DiscardHandler))
 		if err != nil {

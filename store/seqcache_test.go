@@ -35,7 +35,7 @@ func TestSeenAgreesWithTheDatabase(t *testing.T) {
 			if err != nil {
 				rt.Fatal(err)
 			}
-			s.seen = newSeen(2)
+			s.seqs = newSeqCache(2)
 			return s
 		}
 		s := open()
@@ -68,9 +68,9 @@ func TestSeenAgreesWithTheDatabase(t *testing.T) {
 			for session := range 3 {
 				for seq := uint64(1); seq <= 8; seq++ {
 					key := seenKey(session+1, seq)
-					r, want := s.get(t.Context(), s.asks, key.ID())
+					r, want := s.get(t.Context(), s.queryPool, key.ID())
 					above := false
-					if k := s.seen.of[seenKey(session+1, 0)]; k != nil && k.state == seenKnown {
+					if k := s.seqs.sessions[seenKey(session+1, 0)]; k != nil && k.state == seqKnown {
 						above = seq > k.last
 					}
 					if above && want == nil {
@@ -103,7 +103,7 @@ func TestSeenWhileRecording(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	s.seen = newSeen(3)
+	s.seqs = newSeqCache(3)
 	const sessions, frames = 6, 40
 	var done [sessions]atomic.Uint64
 	var all, writers sync.WaitGroup
@@ -149,7 +149,7 @@ func TestSeenWhileRecording(t *testing.T) {
 // TestSeenLearnsBetweenTransactions: a session that is being written to cannot be learnt from the database, which does
 // not have yet what is on its way.
 func TestSeenLearnsBetweenTransactions(t *testing.T) {
-	s := newSeen(3)
+	s := newSeqCache(3)
 	e := seenEntry(seenKey(1, 5))
 	done := s.writing([]item{{Entry: &e}, {Entry: &e}})
 	if above, learn := s.above(seenKey(1, 9)); above || learn {
@@ -164,7 +164,7 @@ func TestSeenLearnsBetweenTransactions(t *testing.T) {
 	if above, learn := s.above(seenKey(1, 9)); above || learn {
 		t.Errorf("while it is learnt: above %v, learn %v; want neither", above, learn)
 	}
-	s.learnt(seenKey(1, 9), 5, seenKnown)
+	s.finishLoad(seenKey(1, 9), 5, seqKnown)
 	for seq, want := range map[uint64]bool{5: false, 8: false, 9: true} {
 		if above, learn := s.above(seenKey(1, seq)); above != want || learn {
 			t.Errorf("frame %d of a session that is written up to 8: above %v, learn %v; want %v", seq, above, learn, want)

@@ -11,40 +11,37 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// automatic is the author of the withdrawals that the store makes itself.
-const automatic = "assay"
+// systemOperator is the author of the withdrawals that the store makes itself.
+const systemOperator = "assay"
 
-// Dispose adds what a person says to a result, all words or none, durable on return, and returns the result as it then
-// is, without the pictures of heatmaps. Dispositions count in the order of recording; one without a time gets the
-// store's.
+// Dispose atomically and durably adds dispositions to a result, and returns the updated result without heatmap PNGs.
+// Dispositions apply in recording order. One without a time gets the current time.
 //
-// A word that is there already is not added again. ErrExists when another one has its id, ErrNotFound when there is no
-// such result, ErrInvalid for a word that is none or that names what is not there, ErrStale by
-// inspection.Disposition.Admit.
-func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Result, error) {
+// A repeated disposition is ignored. Errors: ErrExists if a different disposition has the same id, ErrNotFound for an
+// unknown result, ErrInvalid for an invalid disposition or reference, and ErrStale from inspection.Disposition.Admit.
+func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error) {
 	var r *row
 	err := s.w.transact(ctx, func(t *tx) (err error) {
 		if r, err = t.find(id); err != nil {
 			return err
 		}
-		return t.say(r, r.Revision, words, s.cfg.Now())
+		return t.addDispositions(r, r.Revision, dispositions, s.cfg.Now())
 	})
 	if err != nil {
 		return inspection.Result{}, fmt.Errorf("store: disposition of result %s: %w", id, err)
 	}
-	s.changes.announce()
+	s.changes.notify()
 	return r.Result, nil
 }
 
-// DisposePart says the same words of each frame of a part, all or none, and returns the part as it then is; a view that
-// is missing stays missing. The words are of whole frames, see inspection.Disposition.OfWhole. The part is found by the
-// result id of any of its frames.
+// DisposePart atomically adds the same dispositions to each frame of a part, and returns the updated part. A missing
+// view stays missing. See inspection.Disposition.AppliesToWholeFrame for the allowed kinds. id is the result id of any
+// of the part's frames.
 //
-// The revision that a disposition states is the part's. One that is sent again does not reach frames that came since:
-// its author never saw them.
-// A withdrawal passes over frames of which its word was not said. Errors are
-// those of Dispose, and ErrRefused for a part of which no picture came.
-func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, words ...inspection.Disposition) (inspection.Part, error) {
+// A disposition's Revision is that of the part. A repeated disposition does not apply to frames that arrived since,
+// because its author never saw them. A withdrawal skips frames that lack its target. Errors are those of Dispose, and
+// ErrRefused for a part without any image.
+func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error) {
 	err := s.w.transact(ctx, func(t *tx) error {
 		p, err := t.partOf(id)
 		if err != nil {
@@ -53,74 +50,75 @@ func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, words .
 		from, args := p.frames()
 		rs, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from, args...)
 		if err == nil {
-			err = complete(t.ctx, t, rs, withoutPictures)
+			err = loadEvidence(t.ctx, t, rs, withoutHeatmapPNG)
 		}
 		switch {
 		case err != nil:
 			return err
 		case !slices.ContainsFunc(rs, func(r *row) bool { return !r.stub }):
-			return fmt.Errorf("%w: no picture of the part came, and nobody can judge it by one: measure it again", inspection.ErrRefused)
+			return fmt.Errorf("%w: the part has no image to review: measure it again", inspection.ErrRefused)
 		}
-		return t.sayOfAll(rs, p.Revision, words, s.cfg.Now())
+		return t.addPartDispositions(rs, p.Revision, dispositions, s.cfg.Now())
 	})
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: disposition of part %s: %w", id, err)
 	}
-	s.changes.announce()
+	s.changes.notify()
 	return s.Part(ctx, id)
 }
 
-func (t *tx) sayOfAll(rs []*row, revision uint64, words []inspection.Disposition, now time.Time) error {
+func (t *tx) addPartDispositions(rs []*row, revision uint64, dispositions []inspection.Disposition, now time.Time) error {
 	repeated := map[string]bool{}
 	for _, r := range rs {
 		for _, d := range r.Dispositions {
 			repeated[d.ID] = true
 		}
 	}
-	withdrawn := map[string]bool{} // by the id of the word: some frame had it
+	withdrawn := map[string]bool{} // by disposition id: some frame had it
 	for _, r := range rs {
-		said := map[string]bool{}
+		recorded := map[string]bool{}
 		for _, d := range r.Dispositions {
-			said[d.ID] = true
+			recorded[d.ID] = true
 		}
-		var heard []inspection.Disposition
-		for _, d := range words {
+		var applicable []inspection.Disposition
+		for _, d := range dispositions {
 			switch {
-			case !d.OfWhole():
-				return fmt.Errorf("%w: %s speaks of one place of one picture: say it of that frame; of a part say judged_good, judged_bad, inconclusive or withdrawn", inspection.ErrInvalid, d.Kind)
-			case repeated[d.ID] && !said[d.ID]:
+			case !d.AppliesToWholeFrame():
+				return fmt.Errorf("%w: %s refers to one defect in one image: send it for that frame; for a part use judged_good, judged_bad, inconclusive or withdrawn", inspection.ErrInvalid, d.Kind)
+			case repeated[d.ID] && !recorded[d.ID]:
 				continue
 			case d.Kind == inspection.Withdrawn:
-				withdrawn[d.Of] = withdrawn[d.Of] || said[d.Of]
-				if !said[d.Of] {
+				withdrawn[d.Of] = withdrawn[d.Of] || recorded[d.Of]
+				if !recorded[d.Of] {
 					continue
 				}
 			}
-			said[d.ID] = true
-			heard = append(heard, d)
+			recorded[d.ID] = true
+			applicable = append(applicable, d)
 		}
-		if err := t.say(r, revision, heard, now); err != nil {
+		if err := t.addDispositions(r, revision, applicable, now); err != nil {
 			return err
 		}
 	}
 	for of, known := range withdrawn {
 		if !known {
-			return fmt.Errorf("%w: word %q cannot be withdrawn: nobody said it of this part", inspection.ErrInvalid, of)
+			return fmt.Errorf("%w: disposition %q cannot be withdrawn: it does not exist on this part", inspection.ErrInvalid, of)
 		}
 	}
 	return nil
 }
 
-// say adds words to a whole result and folds it again. revision is the one that they must have been made on.
-func (t *tx) say(r *row, revision uint64, words []inspection.Disposition, now time.Time) error {
+// addDispositions adds dispositions to a fully loaded result and updates its effective verdict. They must be based on
+// revision.
+func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.Disposition, now time.Time) error {
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
-	for _, d := range words {
+	for _, d := range dispositions {
 		if d.At.IsZero() {
 			d.At = now
 		}
 		before := r.Dispositions
-		if err := t.dispose(r, d); err != nil {
+		if err := t.insertDisposition(r, d); err != nil {
 			return err
 		}
 		if len(r.Dispositions) == len(before) {
@@ -134,7 +132,7 @@ func (t *tx) say(r *row, revision uint64, words []inspection.Disposition, now ti
 		return nil
 	}
 	was := r.Effective.Verdict
-	if err := t.refold(r); err != nil {
+	if err := t.updateEffective(r); err != nil {
 		return err
 	}
 	if r.part == 0 || r.Effective.Verdict != was {
@@ -144,8 +142,8 @@ func (t *tx) say(r *row, revision uint64, words []inspection.Disposition, now ti
 	return t.changePart(r.part, r.Revision, func(*partRow) {})
 }
 
-// dispose adds one word to a whole result, which is to be folded again.
-func (t *tx) dispose(r *row, d inspection.Disposition) error {
+// insertDisposition writes one disposition. The caller must call updateEffective.
+func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 	if err := checkDisposition(r.Result, d); err != nil {
 		return err
 	}
@@ -153,7 +151,7 @@ func (t *tx) dispose(r *row, d inspection.Disposition) error {
 		same := d
 		same.At, same.Revision = r.Dispositions[i].At, r.Dispositions[i].Revision
 		if same != r.Dispositions[i] {
-			return fmt.Errorf("%w: word %q of this result says something else: give every word an id of its own", inspection.ErrExists, d.ID)
+			return fmt.Errorf("%w: disposition %q of this result has different content: give every disposition its own id", inspection.ErrExists, d.ID)
 		}
 		return nil
 	}
@@ -170,16 +168,16 @@ func (t *tx) dispose(r *row, d inspection.Disposition) error {
 	return nil
 }
 
-// appendUnseen appends the judgement of a picture that nobody can have seen yet: the first of a stub, or a second one
-// under the same key. Unless it is PASS, an earlier judged_good is withdrawn: it was not said of this picture.
+// appendUnseen appends the judgement of an image that no operator has seen: the first of a stub, or a second one under
+// the same key. Unless it is PASS, any earlier judged_good is withdrawn.
 func (t *tx) appendUnseen(r *row, j *judgementRow) error {
-	for _, d := range inspection.Standing(r.Dispositions) {
+	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
 		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass || slices.ContainsFunc(r.Judgements, j.same) {
 			continue
 		}
-		if err := t.dispose(r, inspection.Disposition{
+		if err := t.insertDisposition(r, inspection.Disposition{
 			ID: fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID,
-			Operator: automatic, At: cmp.Or(j.At, d.At), Comment: "a picture came that its author had not seen",
+			Operator: systemOperator, At: cmp.Or(j.At, d.At), Comment: "an image came that its author had not seen",
 		}); err != nil {
 			return err
 		}
@@ -187,7 +185,7 @@ func (t *tx) appendUnseen(r *row, j *judgementRow) error {
 	return t.appendJudgement(r, j)
 }
 
-// checkDisposition checks a word by itself, and that what it names is there.
+// checkDisposition validates a disposition and its references.
 func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 	if err := d.Validate(); err != nil {
 		return err
@@ -202,7 +200,7 @@ func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 		}
 	case inspection.Withdrawn:
 		if !slices.ContainsFunc(r.Dispositions, func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID }) {
-			return fmt.Errorf("%w: word %q cannot be withdrawn: nobody said it of this result", inspection.ErrInvalid, d.Of)
+			return fmt.Errorf("%w: disposition %q cannot be withdrawn: it does not exist on this result", inspection.ErrInvalid, d.Of)
 		}
 	// they refer to nothing
 	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:

@@ -20,7 +20,7 @@ import (
 )
 
 // shown returns the certificate that a node shows now.
-func shown(t *testing.T, k *certs.Keeper) *x509.Certificate {
+func shown(t *testing.T, k *certs.Manager) *x509.Certificate {
 	t.Helper()
 	pair, err := k.Server().GetCertificate(nil)
 	if err != nil {

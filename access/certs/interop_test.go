@@ -76,7 +76,7 @@ func port(l net.Listener) string {
 // credential is what a client of another kind has on disk: CAs to trust, its own certificate, its key.
 type credential struct{ ca, cert, key string }
 
-func save(t *testing.T, k *certs.Keeper) credential {
+func save(t *testing.T, k *certs.Manager) credential {
 	t.Helper()
 	dir := t.TempDir()
 	certPEM, keyPEM, err := k.Issue(access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}}, 0)
@@ -93,7 +93,7 @@ func save(t *testing.T, k *certs.Keeper) credential {
 }
 
 // serve answers each connection with "hello NAME" until the test ends.
-func serve(t *testing.T, k *certs.Keeper) (address string) {
+func serve(t *testing.T, k *certs.Manager) (address string) {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", k.Server())
 	if err != nil {

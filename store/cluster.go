@@ -15,16 +15,16 @@ import (
 // startGrace is how long after a start of the database all nodes are waited for: any may know that it lost commits.
 const startGrace = 5 * time.Second
 
-// plant is what the shared database says of all nodes at one moment.
-type plant struct {
+// clusterState is a snapshot of all nodes' journals, leases and cameras in the shared database.
+type clusterState struct {
 	server        serverRow
 	now           inspection.Instant
 	journals      []journalRow
 	registrations []registration
 }
 
-// reads returns the reads that fill p, for together. The terms select registrations.
-func (p *plant) reads(ctx context.Context, clock *timeline, terms string, args ...any) []func(querier) error {
+// reads returns the queries that fill p, for readPipelined. The terms select registrations.
+func (p *clusterState) reads(ctx context.Context, clock *timeline, terms string, args ...any) []func(querier) error {
 	return []func(querier) error{
 		func(q querier) (err error) {
 			p.server, err = readServer(ctx, q)
@@ -42,42 +42,44 @@ func (p *plant) reads(ctx context.Context, clock *timeline, terms string, args .
 	}
 }
 
-// observePlant is the reading half of a heartbeat. While it fails, other calls fail at once instead of waiting.
-func (s *Store) observePlant(ctx context.Context) (p plant, err error) {
+// readClusterState is the reading half of a heartbeat. While it fails, other calls fail at once instead of waiting.
+func (s *Store) readClusterState(ctx context.Context) (p clusterState, err error) {
 	server, err := s.syncClock(ctx)
 	if err == nil {
-		err = sharedSnapshot(ctx, s.leases, func(q querier) error { return together(q, p.reads(ctx, s.w.timeline, "")...) })
+		err = sharedSnapshot(ctx, s.leases, func(q querier) error { return readPipelined(q, p.reads(ctx, s.w.timeline, "")...) })
 	}
 	if errors.Is(err, inspection.ErrNotReady) {
-		s.w.away.Store(true)
+		s.w.unreachable.Store(true)
 		return p, err
 	}
-	s.w.away.Store(false)
+	s.w.unreachable.Store(false)
 	p.server.clock, p.server.offset = server.clock, server.offset // that reading was checked for a step
 	return p, err
 }
 
-func (p *plant) journal(id string) journalRow {
+func (p *clusterState) journal(id string) journalRow {
 	if i := slices.IndexFunc(p.journals, func(r journalRow) bool { return r.id == id }); i >= 0 {
 		return p.journals[i]
 	}
 	return journalRow{}
 }
 
-// back reports whether a node has shipped its journal to the database as it is now.
-func (p *plant) back(j journalRow) bool {
+// inCurrentGeneration reports whether a node has shipped its journal to the database as it is now.
+func (p *clusterState) inCurrentGeneration(j journalRow) bool {
 	return p.server.current && j.generation == p.server.generation || omitted("generation")
 }
 
-func (p *plant) leased(j journalRow) bool { return p.back(j) && p.now < j.expires }
+func (p *clusterState) leased(j journalRow) bool {
+	return p.inCurrentGeneration(j) && p.now < j.expires
+}
 
 // replaced reports whether the journal's node has gone on with another journal.
-func (p *plant) replaced(j journalRow) bool {
+func (p *clusterState) replaced(j journalRow) bool {
 	return slices.ContainsFunc(p.journals, func(n journalRow) bool { return n.node == j.node && n.id != j.id && n.renewed > j.renewed })
 }
 
 // registers reports whether a journal's registrations are just these connections.
-func (p *plant) registers(journal string, conns []inspection.CameraConn) bool {
+func (p *clusterState) registers(journal string, conns []inspection.CameraConn) bool {
 	own := slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool { return r.journal != journal })
 	return len(own) == len(conns) && !slices.ContainsFunc(own, func(r registration) bool {
 		return r.moved != 0 || !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool {
@@ -86,12 +88,12 @@ func (p *plant) registers(journal string, conns []inspection.CameraConn) bool {
 	})
 }
 
-func (p *plant) date(at inspection.Instant) string {
+func (p *clusterState) date(at inspection.Instant) string {
 	return p.server.clock.Add(at.Sub(p.server.now())).Format(time.RFC3339)
 }
 
-// doubts says who may know more than the database of a run that was taken after began, at the stations that were read.
-func (p *plant) doubts(began inspection.Instant) (doubts []string) {
+// doubts lists why the database may lack newer results than a run captured after began, at the stations that were read.
+func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
 	doubt := func(j journalRow, format string, args ...any) {
 		remedy := fmt.Sprintf("start node %s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
 		if p.replaced(j) {
@@ -102,7 +104,7 @@ func (p *plant) doubts(began inspection.Instant) (doubts []string) {
 	starting := !p.server.current || p.now < p.server.since.Add(startGrace)
 	for _, j := range p.journals {
 		switch {
-		case p.back(j):
+		case p.inCurrentGeneration(j):
 		case j.recalled != 0 && !p.replaced(j):
 			doubt(j, "the database lost commits, and no part passes until node %s has shipped its journal again", j.node)
 		case j.recalled != 0 && began <= j.recalled:
@@ -111,7 +113,7 @@ func (p *plant) doubts(began inspection.Instant) (doubts []string) {
 			doubts = append(doubts, fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node))
 		}
 	}
-	// it may even have lost that a node exists
+	// The database may even have lost a node's row.
 	if p.now < p.server.recalled.Add(DefaultLease) && !omitted("generation") {
 		doubts = append(doubts, "the database lost commits, and the nodes are shipping them again: ask again")
 	}
@@ -129,13 +131,13 @@ func (p *plant) doubts(began inspection.Instant) (doubts []string) {
 
 // Warnings says what keeps parts from passing anywhere in the plant, each with the remedy.
 func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	s := j.store
-	var p plant
+	var p clusterState
 	var holds []string
-	err := s.snapshot(ctx, s.own, func(q querier) error {
-		return together(q, append(p.reads(ctx, s.w.timeline, ""), func(q querier) (err error) {
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+		return readPipelined(q, append(p.reads(ctx, s.w.timeline, ""), func(q querier) (err error) {
 			holds, err = holdWarnings(ctx, q, s.Now())
 			return err
 		})...)
@@ -159,12 +161,12 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		return fmt.Errorf("%w: this node has no shared database, and waits for no other node", inspection.ErrRefused)
 	}
 	return s.w.transact(ctx, func(t *tx) error {
-		var p plant
+		var p clusterState
 		// A node that comes back in this moment waits with its renewal.
 		if _, err := t.exec("LOCK TABLE registrations, journals IN EXCLUSIVE MODE"); err != nil {
 			return err
 		}
-		if err := together(t, p.reads(t.ctx, t.w.timeline, "")...); err != nil {
+		if err := readPipelined(t, p.reads(t.ctx, t.w.timeline, "")...); err != nil {
 			return err
 		}
 		var errs []error

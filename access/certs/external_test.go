@@ -38,7 +38,7 @@ func (f files) write(name string, text []byte) {
 }
 
 // pair makes a certificate of a node at 127.0.0.1, by the CA of another keeper.
-func pair(t *testing.T, ca *certs.Keeper) (certPEM, keyPEM []byte) {
+func pair(t *testing.T, ca *certs.Manager) (certPEM, keyPEM []byte) {
 	t.Helper()
 	certPEM, keyPEM, err := ca.Issue(access.Principal{Name: "n1", Role: access.Node}, 0, "127.0.0.1")
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Empty files in the data directory that tell a restored database from the one that the node left.
+// Empty marker files in the data directory, used to detect a restored database.
 const (
-	restoredFile = "RESTORED" // the database is a backup, and does not say so itself yet
-	// and the number of the last start; a backup that is copied over the directory leaves it there
+	restoredFile = "RESTORED" // the database is a backup and has not recorded the restore yet
+	// startPrefix is followed by the start count. The file survives when a backup is copied over the directory.
 	startPrefix = "START-"
 )
 
@@ -99,7 +99,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}
 	var recorded fileState
 	var revision uint64
-	if err := s.snapshot(ctx, s.own, func(q querier) error {
+	if err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT file_id, starts, revision FROM database_file, changes")
 		if err != nil {
 			return err
@@ -125,7 +125,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 	switch {
 	case err == nil && restored:
 		s.log.Warn("the store was restored: earlier parts need a new measurement or 'assay release'", "evidence", evidence)
-	case errors.Is(err, inspection.ErrDiskFull) && !restored: // the node must start to make room
+	case errors.Is(err, inspection.ErrDiskFull) && !restored: // the node must start to make space
 		s.log.Warn("this start is not recorded", "error", err)
 		return nil
 	}

@@ -1,0 +1,56 @@
+package frozen
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Store provides the images that were recorded before this process started.
+type Store interface {
+	// LastImage returns the XXH128 of the last recorded image of a key's camera, in any session, or "" if there is
+	// none.
+	LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error)
+}
+
+// Baseline detects cameras that froze before this process started. It is safe for concurrent use.
+type Baseline struct {
+	store Store
+
+	mu   sync.Mutex
+	last map[inspection.CameraName]string // XXH128 of the last recorded image; empty: another has arrived since
+}
+
+// NewBaseline returns a Baseline that queries store on each camera's first frame.
+func NewBaseline(store Store) *Baseline {
+	return &Baseline{store: store, last: map[inspection.CameraName]string{}}
+}
+
+// Observe reports whether the camera has sent nothing but its last recorded image since the start, this frame
+// included. After an error of the store the answer is unknown, so the frame must not pass.
+func (b *Baseline) Observe(ctx context.Context, key inspection.FrameKey, xxh128 string) (repeated bool, err error) {
+	camera := key.CameraName()
+	b.mu.Lock()
+	_, known := b.last[camera]
+	b.mu.Unlock()
+	recorded := ""
+	if !known {
+		if recorded, err = b.store.LastImage(ctx, key); err != nil {
+			return false, fmt.Errorf("read whether the camera is frozen: %w", err)
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, known := b.last[camera]; !known { // otherwise another frame was faster, and may be recorded by now
+		if len(b.last) >= capacity {
+			clear(b.last)
+		}
+		b.last[camera] = recorded
+	}
+	if b.last[camera] != xxh128 {
+		b.last[camera] = ""
+	}
+	return b.last[camera] != "", nil
+}

@@ -1,0 +1,108 @@
+package frozen
+
+import (
+	"cmp"
+	"container/list"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// maxFrames is how many frames of a session are remembered. Several workers decode, so frames arrive slightly out of
+// order.
+const maxFrames = 64
+
+// Fingerprint is a 128-bit hash of an image's size and pixels.
+type Fingerprint = [2]uint64
+
+// History remembers the latest images of each camera session. It is safe for concurrent use.
+type History struct {
+	limit int // sessions; the least recently used is evicted
+
+	mu     sync.Mutex
+	recent *list.List // of *session, most recently used first
+	known  map[sessionID]*list.Element
+	latest map[inspection.CameraName]*session // of each camera's latest frame
+}
+
+// sessionID identifies one session of a camera. Two may be live at once: a hung client and its replacement, or two
+// cameras with the same name.
+type sessionID struct {
+	camera  inspection.CameraName
+	session string
+}
+
+type session struct {
+	id     sessionID
+	frames []frame // by ascending seq; never empty after the first frame
+}
+
+type frame struct {
+	seq      uint64 // 0: inherited from the camera's previous session
+	pixels   Fingerprint
+	repeated bool
+}
+
+// NewHistory returns an empty History.
+func NewHistory() *History { return newHistory(capacity) }
+
+func newHistory(limit int) *History {
+	return &History{
+		limit: limit, recent: list.New(),
+		known: map[sessionID]*list.Element{}, latest: map[inspection.CameraName]*session{},
+	}
+}
+
+// Observe records a frame and reports whether its pixels equal those of the session's previous frame, or of the next
+// frame if that was decoded first. If the previous frame is unknown (dropped, or not decoded yet), the nearest earlier
+// one is used. A session's first frame is compared with the camera's latest image. A redelivery gets the same answer.
+func (h *History) Observe(key inspection.FrameKey, pixels Fingerprint) (repeated bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.session(sessionID{key.CameraName(), key.Session}).observe(key.Seq, pixels)
+}
+
+// session returns a session's frames, and creates the entry if needed.
+func (h *History) session(id sessionID) *session {
+	e, ok := h.known[id]
+	if ok {
+		h.recent.MoveToFront(e)
+	} else {
+		s := &session{id: id}
+		if previous, ok := h.latest[id.camera]; ok { // the camera may have frozen before its client was restarted
+			s.frames = []frame{{pixels: previous.frames[len(previous.frames)-1].pixels}}
+		}
+		e = h.recent.PushFront(s)
+		h.known[id] = e
+	}
+	s := e.Value.(*session)
+	h.latest[id.camera] = s
+	if h.recent.Len() > h.limit {
+		h.evictOldest()
+	}
+	return s
+}
+
+// evictOldest drops the least recently used session. If that is its camera's latest, the camera has no other.
+func (h *History) evictOldest() {
+	s := h.recent.Remove(h.recent.Back()).(*session)
+	delete(h.known, s.id)
+	if h.latest[s.id.camera] == s {
+		delete(h.latest, s.id.camera)
+	}
+}
+
+func (s *session) observe(seq uint64, pixels Fingerprint) bool {
+	at, found := slices.BinarySearchFunc(s.frames, seq, func(f frame, n uint64) int { return cmp.Compare(f.seq, n) })
+	if found {
+		return s.frames[at].repeated && s.frames[at].pixels == pixels
+	}
+	repeated := at > 0 && s.frames[at-1].pixels == pixels ||
+		at < len(s.frames) && s.frames[at].seq == seq+1 && s.frames[at].pixels == pixels
+	s.frames = slices.Insert(s.frames, at, frame{seq: seq, pixels: pixels, repeated: repeated})
+	if len(s.frames) > maxFrames {
+		s.frames = slices.Delete(s.frames, 0, len(s.frames)-maxFrames)
+	}
+	return repeated
+}
