@@ -13,7 +13,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/server"
 	"github.com/assay-vision/assay/store"
 )
 
@@ -95,7 +94,7 @@ func New(engine Engine, repo *models.Repository, st *store.Store, dir string, lo
 		switching: make(chan struct{}, 1), ending: make(chan struct{}),
 		active: map[string]*binding{}, restoreErrors: map[string]error{},
 	}
-	c.publish = func(_ context.Context, a models.Activation) (models.Activation, bool, error) {
+	c.publish = func(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
 		return c.models.Activate(a)
 	}
 	if dir == "" {
@@ -313,5 +312,3 @@ func (c *Catalog) unknown(name string) error {
 	}
 	return fmt.Errorf("%w %q: this node has %s", inspection.ErrUnknownRecipe, name, have)
 }
-
-var _ server.Catalog = (*Catalog)(nil)

@@ -15,27 +15,27 @@ import (
 const activationRetry = 30 * time.Second
 
 // Publisher records an activation, as models.Repository.Activate does.
-type Publisher func(context.Context, models.Activation) (recorded models.Activation, changed bool, err error)
+type Publisher func(context.Context, inspection.Activation) (recorded inspection.Activation, changed bool, err error)
 
 // SetPublisher records activations through p instead of the local repository. Call it before Run.
 func (c *Catalog) SetPublisher(p Publisher) { c.publish = p }
 
 // Follower returns a function that applies the activations of all nodes. One goroutine calls it periodically; its error
 // names the versions that cannot judge here. read returns each model's history, the oldest activation first.
-func (c *Catalog) Follower(read func() map[string][]models.Activation) func(context.Context) error {
+func (c *Catalog) Follower(read func() map[string][]inspection.Activation) func(context.Context) error {
 	return activationFollower{catalog: c, read: read, attempts: map[string]activationAttempt{}}.follow
 }
 
 // activationFollower brings versions into force that were activated at any node.
 type activationFollower struct {
 	catalog  *Catalog
-	read     func() map[string][]models.Activation
+	read     func() map[string][]inspection.Activation
 	attempts map[string]activationAttempt // by model
 }
 
 // activationAttempt is the last try to follow an activation.
 type activationAttempt struct {
-	of    models.Activation
+	of    inspection.Activation
 	local *models.Model // what this node had under the version's number; nil: nothing
 	at    time.Time
 	err   error
@@ -64,7 +64,7 @@ func (f activationFollower) follow(ctx context.Context) error {
 // applyActivation brings the last activation of a history into force. The version before judges while the new one
 // loads. If that fails, the recipes answer by their fallback: the old version may have been replaced because it misses
 // defects.
-func (c *Catalog) applyActivation(ctx context.Context, history []models.Activation) error {
+func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Activation) error {
 	a := history[len(history)-1]
 	err := c.models.Adopt(history)
 	behind := slices.DeleteFunc(c.bindingsBehind(inspection.ModelRef{Name: a.Model, Version: a.To, Digest: a.Digest}),

@@ -13,28 +13,27 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/server"
 )
 
 // Recipes implements server.Catalog.
-func (c *Catalog) Recipes() []server.RecipeStatus {
+func (c *Catalog) Recipes() []inspection.RecipeStatus {
 	files, steps := c.files(), c.steps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	var list []server.RecipeStatus
+	var list []inspection.RecipeStatus
 	for _, name := range slices.Sorted(maps.Keys(c.active)) {
 		list = append(list, c.active[name].status(files, steps))
 	}
 	return list
 }
 
-func (r *binding) status(files files, steps steps) server.RecipeStatus {
+func (r *binding) status(files files, steps steps) inspection.RecipeStatus {
 	var messages []string
 	if r.err != nil {
 		messages = append(messages, r.reason(steps))
 	}
 	messages = append(messages, r.notes(files)...)
-	return server.RecipeStatus{
+	return inspection.RecipeStatus{
 		Recipe: r.recipe, Model: r.model, Ready: r.err == nil, Loading: errors.Is(r.err, errLoading), Message: strings.Join(messages, "\n"), Imported: r.imported,
 	}
 }
@@ -134,33 +133,33 @@ func (fs files) unnamedErrors() []string {
 }
 
 // Recipe implements server.Catalog. The text comes from the store, which keeps every revision.
-func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (server.RecipeStatus, string, error) {
+func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
 	files, steps := c.files(), c.steps()
 	c.mu.RLock()
 	current, unknown := c.active[name], c.unknown(name)
 	c.mu.RUnlock()
 	if revision == 0 {
 		if current == nil {
-			return server.RecipeStatus{}, "", unknown
+			return inspection.RecipeStatus{}, "", unknown
 		}
 		revision = current.recipe.Revision
 	}
 	stored, err := c.store.RecipeRevision(ctx, name, revision)
 	if errors.Is(err, inspection.ErrNotFound) && current == nil {
-		return server.RecipeStatus{}, "", unknown
+		return inspection.RecipeStatus{}, "", unknown
 	}
 	if err != nil {
-		return server.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
+		return inspection.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
 	}
 	if current != nil && current.recipe.Revision == revision {
 		return current.status(files, steps), string(stored.YAML), nil
 	}
 	r, err := recipe.Parse(name, stored.YAML, stored.Templates)
 	if err != nil {
-		return server.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
+		return inspection.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
 	}
 	r.Revision = revision
-	return server.RecipeStatus{Recipe: r, Message: "not in force", Imported: stored.ImportedAt}, string(stored.YAML), nil
+	return inspection.RecipeStatus{Recipe: r, Message: "not in force", Imported: stored.ImportedAt}, string(stored.YAML), nil
 }
 
 // Template implements server.Catalog. The text of an old revision is not read: its pictures outlast what this program
@@ -239,12 +238,12 @@ func (c *Catalog) Problems() []string {
 }
 
 // Models implements server.Catalog.
-func (c *Catalog) Models() []server.ModelStatus {
+func (c *Catalog) Models() []inspection.ModelStatus {
 	loaded := map[inspection.ModelRef]inference.Status{}
 	for _, s := range c.engine.Models() {
 		loaded[s.Model] = s
 	}
-	var list []server.ModelStatus
+	var list []inspection.ModelStatus
 	for _, e := range c.models.List() {
 		list = append(list, modelStatus(e, loaded))
 	}
@@ -252,17 +251,17 @@ func (c *Catalog) Models() []server.ModelStatus {
 	return list
 }
 
-func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status) server.ModelStatus {
-	s := server.ModelStatus{Ref: inspection.ModelRef{Name: e.Name, Version: e.Version}, Active: e.Active, State: server.ModelUnloaded}
+func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status) inspection.ModelStatus {
+	s := inspection.ModelStatus{Ref: inspection.ModelRef{Name: e.Name, Version: e.Version}, Active: e.Active, State: inspection.ModelUnloaded}
 	if e.Err != nil {
-		s.State, s.Message = server.ModelFailed, e.Err.Error()
+		s.State, s.Message = inspection.ModelFailed, e.Err.Error()
 		return s
 	}
 	m := e.Model.Manifest
 	s.Message = e.Note
 	s.Ref, s.Task, s.Description, s.Labels, s.Decoder, s.BatchSizes = e.Model.Ref, string(m.Task), m.Description, m.Labels, m.Output.Decoder, m.BatchSizes
 	for _, in := range m.Inputs {
-		s.Inputs = append(s.Inputs, server.ModelInput{Name: in.Name, Layout: string(in.Layout), Type: string(in.Type), Width: in.Width, Height: in.Height, Channels: in.Channels()})
+		s.Inputs = append(s.Inputs, inspection.ModelInput{Name: in.Name, Layout: string(in.Layout), Type: string(in.Type), Width: in.Width, Height: in.Height, Channels: in.Channels()})
 	}
 	if l, ok := loaded[s.Ref]; ok {
 		s.State, s.Provider = modelStates[l.State], l.Device
@@ -282,34 +281,34 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 	return s
 }
 
-var modelStates = map[inference.State]server.ModelState{
-	inference.StateLoading: server.ModelLoading, inference.StateReady: server.ModelReady, inference.StateFailed: server.ModelFailed,
+var modelStates = map[inference.State]inspection.ModelState{
+	inference.StateLoading: inspection.ModelLoading, inference.StateReady: inspection.ModelReady, inference.StateFailed: inspection.ModelFailed,
 }
 
 // Model implements server.Catalog.
-func (c *Catalog) Model(name, version string) (server.ModelStatus, string, error) {
+func (c *Catalog) Model(name, version string) (inspection.ModelStatus, string, error) {
 	m, err := c.models.Get(name, version)
 	if err != nil {
-		return server.ModelStatus{}, "", err
+		return inspection.ModelStatus{}, "", err
 	}
 	for _, s := range c.Models() {
 		if s.Ref == m.Ref {
 			return s, string(m.Text()), nil
 		}
 	}
-	return server.ModelStatus{}, "", fmt.Errorf("%w: %s", inspection.ErrUnknownModel, name)
+	return inspection.ModelStatus{}, "", fmt.Errorf("%w: %s", inspection.ErrUnknownModel, name)
 }
 
 // ProfileModel implements server.Catalog.
-func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again bool) (server.ModelProfile, error) {
+func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again bool) (inspection.ModelProfile, error) {
 	p, err := c.engine.Profile(ctx, name, version, again)
 	if err != nil {
-		return server.ModelProfile{}, err
+		return inspection.ModelProfile{}, err
 	}
-	out := server.ModelProfile{
+	out := inspection.ModelProfile{
 		Model: p.Model, Device: p.Plan.Key.Device, Throughput: profilePoint(p.Plan.Choice.Throughput), Measured: p.Plan.Measured, Took: p.Plan.Took,
 		Cached: p.Plan.Cached, Complete: p.Plan.Complete, Loaded: p.Loaded, Waits: p.Waits, DriftRatio: p.Reality.Ratio, Drifted: p.Reality.Drifted,
-		Narrow: server.RunEstimate(p.Reality.Narrow), Wide: server.RunEstimate(p.Reality.Wide),
+		Narrow: inspection.RunEstimate(p.Reality.Narrow), Wide: inspection.RunEstimate(p.Reality.Wide),
 	}
 	for _, q := range p.Plan.Surface {
 		out.Surface = append(out.Surface, profilePoint(q))
@@ -324,8 +323,8 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 	return out, nil
 }
 
-func profilePoint(p plan.Point) server.ProfilePoint {
-	return server.ProfilePoint{
+func profilePoint(p plan.Point) inspection.ProfilePoint {
+	return inspection.ProfilePoint{
 		Variant: p.Variant, Threads: p.Threads, Callers: p.Callers, Batch: p.Batch, Median: p.Median, P99: p.P99, Rate: p.Rate(), Runs: p.Runs,
 	}
 }

@@ -8,8 +8,6 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/server"
 )
 
 // lockSwitch waits for its turn to bring a revision or a version into force: one is at a time, so that each finds
@@ -48,7 +46,7 @@ func (c *Catalog) untilEnd(ctx context.Context) (context.Context, context.Cancel
 }
 
 // BeginUpload implements server.Versions.
-func (c *Catalog) BeginUpload(name, version string) (server.Upload, error) {
+func (c *Catalog) BeginUpload(name, version string) (inspection.ModelUpload, error) {
 	u, err := c.models.Begin(name, version)
 	if err != nil {
 		return nil, err
@@ -57,35 +55,34 @@ func (c *Catalog) BeginUpload(name, version string) (server.Upload, error) {
 }
 
 // Activate implements server.Versions.
-func (c *Catalog) Activate(ctx context.Context, by server.Activation) (server.Activation, bool, error) {
+func (c *Catalog) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
-		return server.Activation{}, false, err
+		return inspection.Activation{}, false, err
 	}
 	defer done()
-	a, changed, err := c.switchTo(ctx, models.Activation{Model: by.Model, Act: models.ActActivate, To: by.To, By: by.By, Peer: by.Peer, Reason: by.Reason})
-	return activation(a), changed, err
+	return c.switchTo(ctx, inspection.Activation{Model: by.Model, Act: inspection.ActivationSet, To: by.To, By: by.By, Peer: by.Peer, Reason: by.Reason})
 }
 
 // Rollback implements server.Versions.
-func (c *Catalog) Rollback(ctx context.Context, by server.Activation) (server.Activation, error) {
+func (c *Catalog) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error) {
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
-		return server.Activation{}, err
+		return inspection.Activation{}, err
 	}
 	defer done()
 	before, err := c.models.Before(by.Model)
 	if err != nil {
-		return server.Activation{}, err
+		return inspection.Activation{}, err
 	}
-	a, _, err := c.switchTo(ctx, models.Activation{Model: by.Model, Act: models.ActRollback, To: before, By: by.By, Peer: by.Peer, Reason: by.Reason})
-	return activation(a), err
+	a, _, err := c.switchTo(ctx, inspection.Activation{Model: by.Model, Act: inspection.ActivationRollback, To: before, By: by.By, Peer: by.Peer, Reason: by.Reason})
+	return a, err
 }
 
 // switchTo activates a version: it is loaded, warmed and checked, made ready for every recipe that names the model
 // without a version, recorded, and then put into force for all of them at once. Until then, and on any error, the
 // version before judges.
-func (c *Catalog) switchTo(ctx context.Context, a models.Activation) (models.Activation, bool, error) {
+func (c *Catalog) switchTo(ctx context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
 	ctx, cancel := c.untilEnd(ctx)
 	defer cancel()
 	start := time.Now()
@@ -111,7 +108,7 @@ func (c *Catalog) switchTo(ctx context.Context, a models.Activation) (models.Act
 }
 
 // refused says which version stays.
-func (c *Catalog) refused(a models.Activation, err error) error {
+func (c *Catalog) refused(a inspection.Activation, err error) error {
 	stays := "no version is active"
 	if m, gerr := c.models.Get(a.Model, ""); gerr == nil {
 		stays = fmt.Sprintf("version %s stays active", m.Ref.Version)
@@ -226,16 +223,6 @@ func (c *Catalog) checkUnused(name, version string) error {
 }
 
 // Activations implements server.Versions.
-func (c *Catalog) Activations(name string) []server.Activation {
-	var out []server.Activation
-	for _, a := range c.models.History(name) {
-		out = append(out, activation(a))
-	}
-	return out
+func (c *Catalog) Activations(name string) []inspection.Activation {
+	return c.models.History(name)
 }
-
-func activation(a models.Activation) server.Activation {
-	return server.Activation{Model: a.Model, Act: string(a.Act), From: a.From, To: a.To, Digest: a.Digest, At: a.At, By: a.By, Peer: a.Peer, Reason: a.Reason}
-}
-
-var _ server.Versions = (*Catalog)(nil)

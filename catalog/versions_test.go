@@ -12,7 +12,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
-	"github.com/assay-vision/assay/server"
 )
 
 const spots = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\noutput: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
@@ -51,7 +50,7 @@ func (s *fixture) version(name string) string {
 	return m.Version
 }
 
-var toTwo = server.Activation{Model: "m", To: "2", By: "ann"}
+var toTwo = inspection.Activation{Model: "m", To: "2", By: "ann"}
 
 func TestAnActivationSwitchesEveryRecipeThatFollows(t *testing.T) {
 	s := withVersions(t)

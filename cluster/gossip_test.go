@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // A node whose packets do not arrive is known by what a full exchange brings.
@@ -14,7 +16,7 @@ func TestAFullExchangeCarriesTheLoad(t *testing.T) {
 	if state := here.LocalState(true); len(state) != 0 {
 		t.Errorf("before anything was told: got %d bytes, want none", len(state))
 	}
-	here.broadcastOwn(id, loadMessage{ID: id, Seq: 1, Load: Load{Threads: 3, Wait: time.Millisecond}}.encode())
+	here.broadcastOwn(id, loadMessage{ID: id, Seq: 1, Load: inspection.Load{Threads: 3, Wait: time.Millisecond}}.encode())
 	there.roster.upsert(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
 	there.MergeRemoteState(here.LocalState(false), false)
 	if m := (*there.roster.list.Load())[0]; m.Load.Threads != 3 || m.Heard.IsZero() {

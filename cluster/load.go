@@ -6,21 +6,15 @@ import (
 	"fmt"
 	"math"
 	"time"
-)
 
-// Load is how busy a node is. Each node gossips its own once a second.
-type Load struct {
-	Waiting  int           // frames that wait for a thread, each tile counted
-	InFlight int           // frames that it is judging, other nodes' among them, and those that wait
-	Threads  int           // native threads that judge
-	Wait     time.Duration // how long a frame that comes now would wait
-}
+	"github.com/assay-vision/assay/inspection"
+)
 
 // loadMessage is a Load on its way through the cluster. Members pass it on, so an old one may come after a newer one.
 type loadMessage struct {
 	ID   string // Member.ID
 	Seq  uint32 // counts the messages of this start
-	Load Load
+	Load inspection.Load
 }
 
 // Layout of a load message: version, ID, then five big-endian numbers of 32 bits: seq, waiting, in flight, threads,
@@ -57,6 +51,6 @@ func decodeLoad(b []byte) (loadMessage, error) {
 	count := func(i int) int { return int(min(number(i), math.MaxInt32)) }
 	return loadMessage{
 		ID: string(b[1 : 1+idBytes]), Seq: number(0),
-		Load: Load{Waiting: count(1), InFlight: count(2), Threads: count(3), Wait: time.Duration(count(4)) * time.Microsecond},
+		Load: inspection.Load{Waiting: count(1), InFlight: count(2), Threads: count(3), Wait: time.Duration(count(4)) * time.Microsecond},
 	}, nil
 }

@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 const someID = "01JF0000000000000000000000"
 
 func TestALoadComesBackAsItWas(t *testing.T) {
-	for _, want := range []Load{
+	for _, want := range []inspection.Load{
 		{},
 		{Waiting: 7, InFlight: 9, Threads: 4, Wait: 1234567 * time.Microsecond},
 		{Waiting: math.MaxInt32, InFlight: math.MaxInt32, Threads: math.MaxInt32, Wait: math.MaxInt32 * time.Microsecond},
@@ -28,8 +30,8 @@ func TestALoadComesBackAsItWas(t *testing.T) {
 }
 
 func TestALoadBeyondTheMessageIsTheMost(t *testing.T) {
-	got, err := decodeLoad(loadMessage{ID: someID, Load: Load{Waiting: -1, Wait: 30 * 24 * time.Hour}}.encode())
-	if want := (Load{Wait: math.MaxInt32 * time.Microsecond}); err != nil || got.Load != want {
+	got, err := decodeLoad(loadMessage{ID: someID, Load: inspection.Load{Waiting: -1, Wait: 30 * 24 * time.Hour}}.encode())
+	if want := (inspection.Load{Wait: math.MaxInt32 * time.Microsecond}); err != nil || got.Load != want {
 		t.Errorf("got %+v, %v, want %+v", got.Load, err, want)
 	}
 }
@@ -50,7 +52,7 @@ func TestALoadOfAnotherVersionIsRefused(t *testing.T) {
 }
 
 func FuzzDecodeLoad(f *testing.F) {
-	f.Add(loadMessage{ID: someID, Seq: 1, Load: Load{1, 2, 3, 4}}.encode())
+	f.Add(loadMessage{ID: someID, Seq: 1, Load: inspection.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4}}.encode())
 	f.Add([]byte{loadVersion})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := decodeLoad(b)

@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // Member is another node, as gossip knows it.
@@ -17,10 +19,10 @@ type Member struct {
 	Database string // ID of its shared database; empty: not known
 	// the server at GRPC proved that it is this node. Everything else here is only what gossip claims
 	Verified bool
-	Draining bool      // it is about to stop: it answers what it has, and wants nothing new
-	Ready    Ready     // which frames it can judge
-	Load     Load      // what it said of itself last, about once a second; zero before the first time
-	Heard    time.Time // when Load came; zero before the first time
+	Draining bool            // it is about to stop: it answers what it has, and wants nothing new
+	Ready    Ready           // which frames it can judge
+	Load     inspection.Load // what it said of itself last, about once a second; zero before the first time
+	Heard    time.Time       // when Load came; zero before the first time
 }
 
 // endpoint is what a handshake proves: that this node answers at this address.

@@ -28,7 +28,7 @@ type Membership struct {
 	list      *memberlist.Memberlist
 	at        netip.AddrPort // of this node's gossip, for others
 	host      string         // under which others reach this node
-	load      atomic.Pointer[func() Load]
+	load      atomic.Pointer[func() inspection.Load]
 
 	stop    context.CancelFunc
 	working sync.WaitGroup // the goroutines that Join starts
@@ -55,7 +55,7 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 		cfg: cfg, log: log, roster: newRoster(self), logWriter: &logWriter{log: log}, stop: func() {}, self: self, joinFailures: map[string]joinFailure{},
 	}
 	m.gossip = newGossip(m.roster)
-	m.SetLoad(func() Load { return Load{} })
+	m.SetLoad(func() inspection.Load { return inspection.Load{} })
 	if err := m.describe(func(*Member) {}); err != nil {
 		return nil, err
 	}
@@ -162,7 +162,7 @@ func (m *Membership) Self() Member {
 }
 
 // SetLoad names what is asked for this node's load, once a second. It must not wait.
-func (m *Membership) SetLoad(load func() Load) { m.load.Store(&load) }
+func (m *Membership) SetLoad(load func() inspection.Load) { m.load.Store(&load) }
 
 // SetReady tells the others what this node can judge.
 func (m *Membership) SetReady(ready Ready) { m.updateSelf(func(self *Member) { self.Ready = ready }) }

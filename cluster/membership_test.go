@@ -101,7 +101,9 @@ func TestNodesFindEachOther(t *testing.T) {
 
 	var ready Ready
 	ready.Add("r", "m")
-	c.SetLoad(func() Load { return Load{Waiting: 3, InFlight: 5, Threads: 2, Wait: 40 * time.Millisecond} })
+	c.SetLoad(func() inspection.Load {
+		return inspection.Load{Waiting: 3, InFlight: 5, Threads: 2, Wait: 40 * time.Millisecond}
+	})
 	c.SetReady(ready)
 	c.SetDraining()
 	want := c.Self()

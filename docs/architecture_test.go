@@ -140,9 +140,9 @@ var importRules = []importRule{
 		external: []string{"gocv.io/x/gocv"},
 	},
 	{
-		// Which recipe revision and model version judge. server is for the interfaces that it implements.
+		// Which recipe revision and model version judge.
 		path:     "catalog",
-		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store", "server"},
+		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store"},
 	},
 	{
 		// Training from good images, and golden sets. It needs no running node.

@@ -1,22 +1,13 @@
 package inference
 
 import (
-	"time"
-
 	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inspection"
 )
 
-// Load is how busy the engine is.
-type Load struct {
-	Waiting  int           // samples that wait for a thread; a frame may be several
-	InFlight int           // frames that are being judged, those that wait among them
-	Threads  int           // native threads that decode or infer
-	Wait     time.Duration // until a thread begins with a frame that comes now; zero as long as no run was measured
-}
-
 // Load returns how busy the engine is now. It is cheap.
-func (e *Engine) Load() Load {
-	l := Load{Threads: e.batcher.config.Workers}
+func (e *Engine) Load() inspection.Load {
+	l := inspection.Load{Threads: e.batcher.config.Workers}
 	var sessions []Session
 	e.mu.Lock()
 	for _, in := range e.instances {

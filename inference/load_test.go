@@ -19,7 +19,7 @@ func TestLoadSaysWhatWaits(t *testing.T) {
 			_, err := e.Inspect(context.Background(), one())
 			quiet(t, err)
 		}
-		if got, want := e.Load(), (Load{Threads: 2}); got != want {
+		if got, want := e.Load(), (inspection.Load{Threads: 2}); got != want {
 			t.Errorf("without work: got %+v, want %+v", got, want)
 		}
 		var all sync.WaitGroup

@@ -9,48 +9,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
-
-// Act is what was done to make a version the active one.
-type Act string
-
-// The acts.
-const (
-	ActActivate Act = "activate"
-	ActRollback Act = "rollback"
-	ActKeep     Act = "keep"   // the first push of a model: the version that was active by default stays so
-	ActRemove   Act = "remove" // the only version is removed: none is active
-)
-
-// Activation is one recorded change of the active version of a model.
-type Activation struct {
-	Model  string `json:"model"`
-	Act    Act    `json:"act"`
-	From   string `json:"from"`   // the version before; empty: none was active
-	To     string `json:"to"`     // empty: none is active
-	Digest string `json:"digest"` // of To; empty: it was broken, or none
-	// of From; empty: it was not known, or not recorded yet when this was written
-	FromDigest string    `json:"from_digest"`
-	At         time.Time `json:"at"`
-	By         string    `json:"by"`   // who, as they say
-	Peer       string    `json:"peer"` // the address that asked
-	Reason     string    `json:"reason"`
-}
-
-// Same reports whether two records are of one activation.
-func (a Activation) Same(b Activation) bool {
-	return a.Model == b.Model && a.To == b.To && a.Digest == b.Digest && a.At.Equal(b.At)
-}
 
 // record is the list of all activations, one JSON object a line of a file that only grows. It belongs to Repository.mu;
 // nil is one without entries.
 type record struct {
 	path string
 	size int64 // bytes of the file that are whole lines; beyond it lies what a write left that never ended
-	list []Activation
+	list []inspection.Activation
 }
 
 // openRecord reads the record, which may not exist yet. What a write left at the end that was cut off was never in
@@ -66,7 +34,7 @@ func openRecord(path string) (*record, error) {
 		if !whole {
 			return r, nil
 		}
-		var a Activation
+		var a inspection.Activation
 		if err := json.Unmarshal(line, &a); err != nil || a.Model == "" {
 			return nil, fmt.Errorf("%w: %s:%d: it is no activation: restore the file from a backup, or remove it and activate again", inspection.ErrInvalid, path, number)
 		}
@@ -75,7 +43,7 @@ func openRecord(path string) (*record, error) {
 }
 
 // add puts an activation on disk. Without an error it is there to stay.
-func (r *record) add(a Activation) error {
+func (r *record) add(a inspection.Activation) error {
 	line, err := json.Marshal(a)
 	if err != nil {
 		return err
@@ -113,16 +81,16 @@ func (r *record) put(f *os.File, line []byte) error {
 }
 
 // last returns the latest activation of a model.
-func (r *record) last(name string) (Activation, bool) {
+func (r *record) last(name string) (inspection.Activation, bool) {
 	if r == nil {
-		return Activation{}, false
+		return inspection.Activation{}, false
 	}
 	for _, a := range slices.Backward(r.list) {
 		if a.Model == name {
 			return a, true
 		}
 	}
-	return Activation{}, false
+	return inspection.Activation{}, false
 }
 
 // before returns the version that was active before the present one, and the digest that it had then; "" where none

@@ -244,7 +244,7 @@ func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
 		return false, fmt.Errorf("%w: %s@%s is there and broken: remove it first", inspection.ErrExists, u.name, u.version)
 	}
 	if _, recorded := w.record.last(u.name); !recorded {
-		keep := Activation{Model: u.name, Act: ActKeep, To: now.active(u.name), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is pushed, which activates nothing", u.version)}
+		keep := inspection.Activation{Model: u.name, Act: inspection.ActivationKeep, To: now.active(u.name), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is pushed, which activates nothing", u.version)}
 		keep.Digest = now.digest(u.name, keep.To)
 		keep.From, keep.FromDigest = keep.To, keep.Digest
 		if err := w.record.add(keep); err != nil {

@@ -79,7 +79,7 @@ var errReadOnly = fmt.Errorf("%w: this repository is read-only", inspection.ErrR
 // whom and why; the rest is filled in and returned. A version that somebody activated and that still is active is left
 // as it is, and nothing is recorded: changed is false. The error wraps inspection.ErrUnknownModel, ErrRefused or
 // ErrDiskFull, and nothing has changed then.
-func (r *Repository) Activate(a Activation) (done Activation, changed bool, err error) {
+func (r *Repository) Activate(a inspection.Activation) (done inspection.Activation, changed bool, err error) {
 	if r.writable == nil {
 		return a, false, errReadOnly
 	}
@@ -91,7 +91,7 @@ func (r *Repository) Activate(a Activation) (done Activation, changed bool, err 
 	defer r.mu.Unlock()
 	now := r.now.Load()
 	last, recorded := r.writable.record.last(a.Model)
-	if recorded && last.Act != ActKeep && last.To == a.To && now.active(a.Model) == a.To {
+	if recorded && last.Act != inspection.ActivationKeep && last.To == a.To && now.active(a.Model) == a.To {
 		return last, false, nil
 	}
 	if now.find(a.Model, a.To) < 0 { // removed in between
@@ -110,7 +110,7 @@ func (r *Repository) Activate(a Activation) (done Activation, changed bool, err 
 
 // Adopt records one model's activations from elsewhere, the oldest first, and makes the last one hold. If its version
 // is not here, none is active until it is pushed. The error wraps inspection.ErrRefused or ErrDiskFull.
-func (r *Repository) Adopt(history []Activation) error {
+func (r *Repository) Adopt(history []inspection.Activation) error {
 	if r.writable == nil {
 		return errReadOnly
 	}
@@ -162,13 +162,13 @@ func otherFiles(now inspection.ModelRef, recorded, what string) error {
 }
 
 // History returns the recorded activations of a model, or with "" of all, the latest first.
-func (r *Repository) History(name string) []Activation {
+func (r *Repository) History(name string) []inspection.Activation {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.writable == nil {
 		return nil
 	}
-	var out []Activation
+	var out []inspection.Activation
 	for _, a := range slices.Backward(r.writable.record.list) {
 		if name == "" || a.Model == name {
 			out = append(out, a)
@@ -230,7 +230,7 @@ func (r *Repository) Remove(name, version string) error {
 // is held.
 func (r *Repository) deactivate(now *snapshot, name string) (*snapshot, error) {
 	from := now.active(name)
-	a := Activation{Model: name, Act: ActRemove, From: from, FromDigest: now.digest(name, from), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is removed, the only one", from)}
+	a := inspection.Activation{Model: name, Act: inspection.ActivationRemove, From: from, FromDigest: now.digest(name, from), At: time.Now().UTC(), By: "the node", Reason: fmt.Sprintf("version %s is removed, the only one", from)}
 	if err := r.writable.record.add(a); err != nil {
 		return nil, err
 	}

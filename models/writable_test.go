@@ -110,7 +110,7 @@ func (s *shelf) mustPush(name, version, salt string) inspection.ModelRef {
 
 func (s *shelf) activate(name, version string) {
 	s.t.Helper()
-	if _, _, err := s.Activate(Activation{Model: name, Act: ActActivate, To: version, By: "ann"}); err != nil {
+	if _, _, err := s.Activate(inspection.Activation{Model: name, Act: inspection.ActivationSet, To: version, By: "ann"}); err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -315,28 +315,28 @@ func TestUploadsAreBounded(t *testing.T) {
 func TestActivationIsRecordedAndOutlivesAStart(t *testing.T) {
 	s := newShelf(t)
 	two := s.mustPush("pair", "2", "two")
-	a, changed, err := s.Activate(Activation{Model: "pair", Act: ActActivate, To: "2", By: "ann", Peer: "10.0.0.1:5", Reason: "new lot"})
+	a, changed, err := s.Activate(inspection.Activation{Model: "pair", Act: inspection.ActivationSet, To: "2", By: "ann", Peer: "10.0.0.1:5", Reason: "new lot"})
 	if err != nil || !changed || a.From != "1" || a.To != "2" || a.Digest != two.Digest || a.At.IsZero() {
 		t.Fatalf("got %+v, %v, %v", a, changed, err)
 	}
-	if again, changed, err := s.Activate(Activation{Model: "pair", Act: ActActivate, To: "2", By: "bob"}); err != nil || changed || again != a {
+	if again, changed, err := s.Activate(inspection.Activation{Model: "pair", Act: inspection.ActivationSet, To: "2", By: "bob"}); err != nil || changed || again != a {
 		t.Errorf("again: got %+v, %v, %v; want what ann did, unchanged", again, changed, err)
 	}
 	for range 2 {
 		h := s.History("pair")
-		if s.active("pair") != "2" || len(h) != 2 || h[0] != a || h[1].Act != ActKeep || h[1].To != "1" {
+		if s.active("pair") != "2" || len(h) != 2 || h[0] != a || h[1].Act != inspection.ActivationKeep || h[1].To != "1" {
 			t.Errorf("active %q, record %+v; want 2, activated by ann after the push kept 1", s.active("pair"), h)
 		}
 		s.reopen()
 	}
-	if _, _, err := s.Activate(Activation{Model: "pair", To: "9"}); !errors.Is(err, inspection.ErrUnknownModel) || s.active("pair") != "2" {
+	if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: "9"}); !errors.Is(err, inspection.ErrUnknownModel) || s.active("pair") != "2" {
 		t.Errorf("a version that there is not: got %v, active %q", err, s.active("pair"))
 	}
 	s.behind["pair/5/"+GraphFile] = &fstest.MapFile{Data: []byte("g")}
 	s.behind["pair/5/"+ManifestFile] = &fstest.MapFile{Data: []byte("task: guess")}
 	s.behind["pair/active"] = &fstest.MapFile{Data: []byte("1")}
 	s.reopen()
-	if _, _, err := s.Activate(Activation{Model: "pair", To: "5"}); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "broken") || s.active("pair") != "2" {
+	if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: "5"}); !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "broken") || s.active("pair") != "2" {
 		t.Errorf("a broken version: got %v, active %q", err, s.active("pair"))
 	}
 	i := slices.IndexFunc(s.List(), func(e Entry) bool { return e.Active })
@@ -504,7 +504,7 @@ func TestRemoveTakesTheOnlyVersion(t *testing.T) {
 		if _, err := s.Get("det", ""); !errors.Is(err, inspection.ErrUnknownModel) || slices.Contains(s.Names(), "det") || len(s.tree()) != 0 {
 			t.Errorf("got %v, models %q, left %q; want det gone", err, s.Names(), s.tree())
 		}
-		if a := s.History("det")[0]; a.Act != ActRemove || a.From != "1" || a.To != "" || a.FromDigest != one.Digest {
+		if a := s.History("det")[0]; a.Act != inspection.ActivationRemove || a.From != "1" || a.To != "" || a.FromDigest != one.Digest {
 			t.Errorf("got %+v, want the removal of 1 on record", a)
 		}
 		s.reopen()
@@ -598,7 +598,7 @@ func TestWhatCannotBeRecordedIsNotInForce(t *testing.T) {
 	if err := os.Mkdir(s.record, 0o750); err != nil { // for root may write where others may not
 		t.Fatal(err)
 	}
-	if _, _, err := s.Activate(Activation{Model: "pair", To: "2"}); err == nil || s.active("pair") != "1" || len(s.History("pair")) != 1 {
+	if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: "2"}); err == nil || s.active("pair") != "1" || len(s.History("pair")) != 1 {
 		t.Errorf("got %v, active %q, record %v; want an error and 1", err, s.active("pair"), s.History("pair"))
 	}
 }
@@ -636,7 +636,7 @@ func TestReadersAndWritersMeet(t *testing.T) {
 	for w := range 3 {
 		writers.Go(func() {
 			for i := range 10 {
-				if _, _, err := s.Activate(Activation{Model: "pair", To: fmt.Sprint(1 + (i+w)%2), By: "w"}); err != nil {
+				if _, _, err := s.Activate(inspection.Activation{Model: "pair", To: fmt.Sprint(1 + (i+w)%2), By: "w"}); err != nil {
 					t.Error(err)
 				}
 			}

@@ -13,14 +13,14 @@ import (
 	"github.com/assay-vision/assay/access/certs"
 )
 
-// closed reports whether this machine too has to prove who calls.
-func (c AccessConfig) closed() bool { return c.Require == "always" }
+// always reports whether loopback callers must authenticate too.
+func (c AccessConfig) always() bool { return c.Require == "always" }
 
-// asks reports whether who calls at an address needs TLS and a credential. server.Config.Asks decides the same of the
-// node's own ports.
-func (c Config) asks(address string) bool { return c.Access.closed() || !onLoopback(address) }
+// requiresAuth reports whether a listen address requires TLS and a credential. It must agree with
+// server.Config.RequiresAuth.
+func (c Config) requiresAuth(address string) bool { return c.Access.always() || !onLoopback(address) }
 
-// openAccess reads who may call, and makes the node's certificate where other machines can.
+// openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
 func (n *Node) openAccess(ctx context.Context) error {
 	var err error
 	if n.access, err = access.Open(ctx, n.store, n.log); err != nil {
@@ -28,21 +28,22 @@ func (n *Node) openAccess(ctx context.Context) error {
 	}
 	n.onClose(func(context.Context) error { return n.access.Close() })
 	promauto.With(n.reg).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "assay_access_warnings", Help: "Keys and certificates that end within 60 days or did, and own certificate files that cannot be used.",
+		Name: "assay_access_warnings", Help: "Keys and certificates that have expired or will within 60 days, and own certificate files that cannot be used.",
 	}, func() float64 { return float64(len(n.accessWarnings())) })
-	if !n.cfg.asks(n.cfg.Listen.GRPC) && !n.cfg.asks(n.cfg.Listen.HTTP) {
+	if !n.cfg.requiresAuth(n.cfg.Listen.GRPC) && !n.cfg.requiresAuth(n.cfg.Listen.HTTP) {
 		return nil
 	}
 	t := n.cfg.TLS
 	n.certs, err = certs.Open(certs.Config{
-		Dir: filepath.Join(n.cfg.Node.DataDir, "certs"), Node: n.cfg.Name(), Hosts: n.cfg.certified(),
+		Dir: filepath.Join(n.cfg.Node.DataDir, "certs"), Node: n.cfg.Name(), Hosts: n.cfg.certificateHosts(),
 		Cert: t.Cert, Key: t.Key, ClientCA: t.ClientCA, AllowTLS12: t.MinVersion == "1.2",
 	}, n.log)
 	return err
 }
 
-// certified returns the names and addresses by which others call this node, beside those that the machine itself knows.
-func (c Config) certified() []string {
+// certificateHosts returns the configured names and addresses for the node's certificate. Package certs adds the
+// machine's own.
+func (c Config) certificateHosts() []string {
 	hosts := c.Listen.hosts()
 	for _, address := range []string{c.Listen.GRPC, c.Listen.HTTP, c.Cluster.Advertise} {
 		host, _, err := net.SplitHostPort(address)
@@ -56,7 +57,7 @@ func (c Config) certified() []string {
 	return hosts
 }
 
-// followAccess looks after certificates and the admin's key file until ctx ends.
+// followAccess maintains certificates and watches the admin key file until ctx ends.
 func (n *Node) followAccess(ctx context.Context, work *sync.WaitGroup) {
 	if n.certs != nil {
 		work.Go(func() { n.certs.Run(ctx) })
@@ -79,7 +80,7 @@ func (n *Node) accessWarnings() []string {
 // maxSocketPath is the longest path of a Unix socket on Linux, in bytes.
 const maxSocketPath = 107
 
-// controlSocket returns the path of the socket by which the node's own user is an admin. Empty: there can be none.
+// controlSocket returns the path of the admin socket, or "" if the path would be too long.
 func (n *Node) controlSocket() string {
 	path := filepath.Join(n.cfg.Node.DataDir, "control.sock")
 	if len(path) > maxSocketPath {

@@ -10,22 +10,22 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
 )
 
-// activationKind marks acts whose body is a models.Activation. They are named MODEL/COUNT, so the history stays.
+// activationKind marks acts whose body is a inspection.Activation. They are named MODEL/COUNT, so the history stays.
 const activationKind = "activation"
 
 // activations returns the shared history of each model, the oldest activation first.
-func (n *Node) activations() map[string][]models.Activation {
+func (n *Node) activations() map[string][]inspection.Activation {
 	acts := slices.DeleteFunc(slices.Clone(*n.acts.known.Load()), func(a inspection.Act) bool { return a.Kind != activationKind })
 	slices.SortFunc(acts, func(a, b inspection.Act) int { return cmp.Compare(a.Count, b.Count) })
-	all := map[string][]models.Activation{}
+	all := map[string][]inspection.Activation{}
 	for _, act := range acts {
-		var a models.Activation
-		if err := json.Unmarshal(act.Body, &a); err != nil || a.Model == "" { // it activates nothing, so nothing judges
+		var a inspection.Activation
+		// an unreadable entry leaves no version active
+		if err := json.Unmarshal(act.Body, &a); err != nil || a.Model == "" {
 			model, _, _ := strings.Cut(act.Name, "/")
-			a = models.Activation{Model: model, At: act.At, By: act.By, Reason: "the database's record cannot be read"}
+			a = inspection.Activation{Model: model, At: act.At, By: act.By, Reason: "the database's record cannot be read"}
 		}
 		all[a.Model] = append(all[a.Model], a)
 	}
@@ -33,11 +33,11 @@ func (n *Node) activations() map[string][]models.Activation {
 }
 
 // publishActivation activates a version for all nodes: first in the database, then in this node's repository.
-func (n *Node) publishActivation(ctx context.Context, a models.Activation) (_ models.Activation, changed bool, _ error) {
+func (n *Node) publishActivation(ctx context.Context, a inspection.Activation) (_ inspection.Activation, changed bool, _ error) {
 	repo := n.models
 	to, err := repo.Get(a.Model, a.To)
 	if err == nil {
-		err = n.exchangeActs(ctx)
+		err = n.syncActs(ctx)
 	}
 	if err != nil {
 		return a, false, err
@@ -53,7 +53,7 @@ func (n *Node) publishActivation(ctx context.Context, a models.Activation) (_ mo
 	} else if from, err := repo.Get(a.Model, ""); err == nil {
 		a.From, a.FromDigest = from.Ref.Version, from.Ref.Digest
 	}
-	if n.peers != nil && a.Act != models.ActRollback { // the way back from a bad version waits for nobody
+	if n.peers != nil && a.Act != inspection.ActivationRollback { // a rollback must not wait for other nodes
 		if lacking := n.peers.Lacking(ctx, to.Ref); len(lacking) > 0 {
 			return a, false, fmt.Errorf("%w: %s@%s with these files is not on node %s, whose lines would stop: push it there first",
 				inspection.ErrRefused, a.Model, a.To, strings.Join(lacking, ", "))
@@ -74,9 +74,9 @@ func (n *Node) publishActivation(ctx context.Context, a models.Activation) (_ mo
 		return a, false, fmt.Errorf("%w: somebody else activated a version at the same time: see 'assay models'", inspection.ErrRefused)
 	}
 	n.acts.syncing.Lock()
-	n.remember(kept)
+	n.mergeActs(kept)
 	n.acts.syncing.Unlock()
-	if err := repo.Adopt(append(history, a)); err != nil { // it holds all the same, and the follower tries again
+	if err := repo.Adopt(append(history, a)); err != nil { // the activation is valid anyway, and the follower retries
 		n.log.Error("an activation is in the database and not on this node's disk", "model", a.Model, "error", err)
 	}
 	return a, true, nil

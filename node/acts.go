@@ -19,12 +19,12 @@ const (
 	actsFile = "acts.json"
 	// actsTimeout bounds one exchange with the database.
 	actsTimeout = 30 * time.Second
-	// awayAfter is how old the last exchange may be before the database counts as away.
-	awayAfter = 3 * time.Second
+	// unreachableAfter is how old the last exchange may be before the database counts as away.
+	unreachableAfter = 3 * time.Second
 )
 
-// sharedActs is what a node knows of the decisions in the shared database: keys, users, certificates and activations.
-// It writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
+// sharedActs caches the administrative changes in the shared database: keys, users, certificates and activations. It
+// writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
 type sharedActs struct {
 	known   atomic.Pointer[[]inspection.Act] // replaced, never changed
 	reached atomic.Pointer[time.Time]        // the last read of the database; nil: it failed
@@ -33,7 +33,7 @@ type sharedActs struct {
 	saved   []inspection.Act // in actsFile
 }
 
-// openActs catches up with what was decided while the node was off, before it answers or loads a model.
+// openActs applies the changes made while the node was down, before it serves or loads a model.
 func (n *Node) openActs(ctx context.Context) error {
 	if n.cfg.Record.URL == "" {
 		return nil
@@ -50,7 +50,7 @@ func (n *Node) openActs(ctx context.Context) error {
 	n.acts = &sharedActs{saved: saved}
 	n.acts.known.Store(&saved)
 	n.catalog.SetPublisher(n.publishActivation)
-	if err := n.exchangeActs(ctx); err != nil {
+	if err := n.syncActs(ctx); err != nil {
 		return err
 	}
 	for _, history := range n.activations() {
@@ -61,14 +61,14 @@ func (n *Node) openActs(ctx context.Context) error {
 	return nil
 }
 
-// followActs keeps up with the other nodes' decisions until ctx ends.
+// followActs applies other nodes' changes until ctx ends.
 func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 	if n.acts == nil {
 		return
 	}
 	work.Go(func() {
-		n.everySecond(ctx, "keys, users and activations are not synchronized: the known ones hold", func(ctx context.Context) error {
-			return errors.Join(n.exchangeActs(ctx), n.saveActs())
+		n.everySecond(ctx, "keys, users and activations are not synchronized: the cached ones stay in effect", func(ctx context.Context) error {
+			return errors.Join(n.syncActs(ctx), n.saveActs())
 		})
 		if err := n.saveActs(); err != nil {
 			n.log.Warn("the copy of keys, users and activations is not saved", "error", err)
@@ -78,8 +78,8 @@ func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() { n.everySecond(ctx, "an activated model version cannot judge here", follow) })
 }
 
-// remember adds acts, and this node's own decisions, to the known ones and returns them all. syncing is held.
-func (n *Node) remember(acts []inspection.Act) []inspection.Act {
+// mergeActs merges acts and this node's own changes into the cache, and returns its contents. syncing is held.
+func (n *Node) mergeActs(acts []inspection.Act) []inspection.Act {
 	sources := [][]inspection.Act{acts, n.access.Acts()}
 	if n.certs != nil {
 		sources = append(sources, n.certs.Acts())
@@ -94,8 +94,8 @@ func (n *Node) remember(acts []inspection.Act) []inspection.Act {
 	return known
 }
 
-// exchangeActs puts the database's acts into force, and writes those that it lacks.
-func (n *Node) exchangeActs(ctx context.Context) error {
+// syncActs applies the database's acts, and writes back those that it lacks.
+func (n *Node) syncActs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, actsTimeout)
 	defer cancel()
 	stored, err := n.store.Acts(ctx)
@@ -105,7 +105,7 @@ func (n *Node) exchangeActs(ctx context.Context) error {
 	}
 	n.acts.reached.Store(new(time.Now()))
 	n.acts.syncing.Lock()
-	known := n.remember(stored)
+	known := n.mergeActs(stored)
 	n.acts.syncing.Unlock()
 	n.access.Merge(known)
 	if lacking := inspection.NewerActs(known, stored); len(lacking) > 0 {
@@ -121,7 +121,7 @@ func (n *Node) exchangeActs(ctx context.Context) error {
 func (n *Node) saveActs() error {
 	n.acts.syncing.Lock()
 	defer n.acts.syncing.Unlock()
-	known := n.remember(nil)
+	known := n.mergeActs(nil)
 	if len(inspection.NewerActs(known, n.acts.saved)) == 0 {
 		return nil
 	}
@@ -146,5 +146,5 @@ func (n *Node) databaseAway() bool {
 		return false
 	}
 	at := n.acts.reached.Load()
-	return at == nil || time.Since(*at) > awayAfter
+	return at == nil || time.Since(*at) > unreachableAfter
 }

@@ -15,7 +15,8 @@ func Backup(ctx context.Context, cfg Config, to string) error {
 	return nil
 }
 
-// Restore copies a backup into the data directory, which must be new or empty. The node then holds all earlier parts.
+// Restore copies a backup into the data directory, which must be new or empty. The interlock then holds all earlier
+// parts.
 func Restore(ctx context.Context, cfg Config, from string) error {
 	if err := store.Copy(ctx, from, cfg.Node.DataDir); err != nil {
 		return fmt.Errorf("restore node.data_dir: %w", err)

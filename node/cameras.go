@@ -19,7 +19,7 @@ func (n *Node) openCameras(ctx context.Context) error {
 	return nil
 }
 
-// saveClockOffsets keeps what was learned of the cameras' clocks, so that an old image is known as one after a restart.
+// saveClockOffsets persists the cameras' clock offsets, so that stale images are still detected after a restart.
 func (n *Node) saveClockOffsets(ctx context.Context) error {
 	unsaved := n.cameras.UnsavedOffsets()
 	if len(unsaved) > 0 {

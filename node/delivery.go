@@ -18,15 +18,15 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// DeliveryConfig says who is told of parts.
+// DeliveryConfig configures notifications about parts.
 type DeliveryConfig struct {
-	Webhooks Webhooks `koanf:"webhooks" doc:"Who is told of each part by POST: [{name: mes, url: \"http://127.0.0.1:9000/parts\", secret_file: mes.secret}]. The file holds one secret a line (openssl rand -base64 32); with two lines both sign. ca_file names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line, station, lot, work_order, product, recipe and verdicts limit what is sent."`
+	Webhooks Webhooks `koanf:"webhooks" doc:"Receivers that get a POST for each part: [{name: mes, url: \"http://127.0.0.1:9000/parts\", secret_file: mes.secret}]. The file holds one secret per line (openssl rand -base64 32); with two lines both sign. ca_file names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line, station, lot, work_order, product, recipe and verdicts filter what is sent."`
 }
 
-// Webhooks are addresses that are told of parts.
+// Webhooks lists the receivers of part notifications.
 type Webhooks []WebhookConfig
 
-// WebhookConfig is one of them. Empty fields after CAFile do not limit.
+// WebhookConfig is one receiver. The fields after CAFile are filters; empty ones match everything.
 type WebhookConfig struct {
 	Name       string   `koanf:"name" json:"name"`
 	URL        string   `koanf:"url" json:"url"`
@@ -41,7 +41,7 @@ type WebhookConfig struct {
 	Verdicts   []string `koanf:"verdicts" json:"verdicts,omitempty"`
 }
 
-// String writes the list as YAML reads it.
+// String formats the list as YAML.
 func (w Webhooks) String() string {
 	if len(w) == 0 {
 		return "[]"
@@ -53,14 +53,14 @@ func (w Webhooks) String() string {
 	return string(b)
 }
 
-// webhooksHook reads the list that the environment and --set write as one text.
+// webhooksHook parses the list from a string in the environment or --set.
 func webhooksHook(from, to reflect.Type, value any) (any, error) {
 	if to != reflect.TypeFor[Webhooks]() || from.Kind() != reflect.String {
 		return value, nil
 	}
 	list, err := yaml.Parser().Unmarshal([]byte("list: " + fmt.Sprint(value)))
 	if err != nil {
-		return nil, fmt.Errorf("%q is no list: write it like [{name: mes, url: ..., secret_file: ...}]", value)
+		return nil, fmt.Errorf("%q is not a list: write it like [{name: mes, url: ..., secret_file: ...}]", value)
 	}
 	if list["list"] == nil {
 		return Webhooks{}, nil
@@ -117,19 +117,19 @@ func (n *Node) openDelivery(ctx context.Context) error {
 	return nil
 }
 
-// deliveries shows the server who is told of parts.
+// deliveries implements server.Deliveries.
 type deliveries struct{ *delivery.Outbox }
 
 var _ server.Deliveries = deliveries{}
 
 // Deliveries implements server.Deliveries.
-func (d deliveries) Deliveries(ctx context.Context) ([]server.Delivery, error) {
+func (d deliveries) Deliveries(ctx context.Context) ([]inspection.WebhookStatus, error) {
 	all, err := d.Outbox.Deliveries(ctx)
-	out := make([]server.Delivery, len(all))
+	out := make([]inspection.WebhookStatus, len(all))
 	for i, d := range all {
-		out[i] = server.Delivery{Name: d.Name, URL: d.URL, Behind: d.Behind, FailingSince: d.FailingSince, LastError: d.LastError, Refused: d.Refused}
+		out[i] = inspection.WebhookStatus{Name: d.Name, URL: d.URL, Behind: d.Behind, FailingSince: d.FailingSince, LastError: d.LastError, Refused: d.Refused}
 		for _, a := range d.Latest {
-			out[i].Latest = append(out[i].Latest, server.RefusedPart{Part: a.Part, Revision: a.Revision, Error: a.Error, At: a.At})
+			out[i].Latest = append(out[i].Latest, inspection.RefusedPart{Part: a.Part, Revision: a.Revision, Error: a.Error, At: a.At})
 		}
 	}
 	return out, err

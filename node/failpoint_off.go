@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inference"
 )
 
-// withFailpoint is the place where a test build may end the process; this build cannot. See docs/adr/0006.
+// withFailpoint is the hook with which a test build may end the process; this build cannot. See docs/adr/0006.
 func withFailpoint(s custody.Store) custody.Store { return s }
 
-// withSleep is the place where a test build may make models slow.
+// withSleep is the hook with which a test build may make models slow.
 func withSleep(r inference.Runtime) inference.Runtime { return r }

@@ -39,7 +39,7 @@ func withFailpoint(s custody.Store) custody.Store {
 	return f
 }
 
-// unrecorded forgets every result and says that it is on disk.
+// unrecorded discards every result and reports success.
 type unrecorded struct{}
 
 func (unrecorded) Commit(context.Context, []inspection.Entry) error { return nil }

@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/prototest"
 )
 
 // patience bounds whatever a test waits for.
@@ -147,7 +148,7 @@ func (h *house) list(q inspection.Query) []inspection.Result {
 	var all []inspection.Result
 	seen := map[inspection.ResultID]bool{}
 	for {
-		req := proto.FromQuery(q)
+		req := prototest.FromQuery(q)
 		resp, err := h.results().ListResults(h.ctx(), req)
 		if err != nil {
 			h.t.Fatalf("list %+v: %v", q, err)

@@ -34,7 +34,7 @@ func Import(ctx context.Context, cfg Config, dirs, without []string, out io.Writ
 		fmt.Fprintf(out, "Importing %s\n", dir)
 		r, err := s.Import(ctx, dir)
 		if err != nil {
-			return fmt.Errorf("%w: when that is mended, run the command again", err)
+			return fmt.Errorf("%w: fix that, then run the command again", err)
 		}
 		fmt.Fprintf(out, "  %d new results (%d were there), %d images, %d recipe revisions, %d job orders, %d keys, accounts and certificates\n",
 			r.Results, r.Known, r.Images, r.Recipes, r.JobOrders, r.Acts)

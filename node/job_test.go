@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/prototest"
 )
 
 // told is what a camera knows of a frame when all is done.
@@ -193,11 +194,11 @@ func checkPages(t *testing.T, h *house, all []told) {
 			t.Fatalf("newest first and oldest first disagree at %d", i)
 		}
 	}
-	page, err := h.results().ListResults(h.ctx(), proto.FromQuery(inspection.Query{Limit: 5}))
+	page, err := h.results().ListResults(h.ctx(), prototest.FromQuery(inspection.Query{Limit: 5}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = h.results().ListResults(h.ctx(), proto.FromQuery(inspection.Query{Limit: 5, Lot: "lot-1", Cursor: page.GetNextCursor()}))
+	_, err = h.results().ListResults(h.ctx(), prototest.FromQuery(inspection.Query{Limit: 5, Lot: "lot-1", Cursor: page.GetNextCursor()}))
 	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a cursor of another filter: %v, want INVALID_ARGUMENT", err)
 	}

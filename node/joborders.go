@@ -12,8 +12,7 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// jobOrders knows what each station works on. In a cluster all nodes know it alike, because a camera may turn to any of
-// them.
+// jobOrders caches each station's job orders. Every node has all of them, because a camera may fail over to any node.
 type jobOrders struct {
 	store *store.Store
 
@@ -29,14 +28,14 @@ type station struct{ line, name string }
 
 var _ server.JobOrders = (*jobOrders)(nil)
 
-// newJobOrders reads what the stations worked on last.
+// newJobOrders loads the recent job orders.
 func newJobOrders(ctx context.Context, st *store.Store) (*jobOrders, error) {
 	j := &jobOrders{store: st, history: map[station][]inspection.JobOrder{}, changed: make(chan struct{})}
 	orders, err := st.JobOrders(ctx, orderHistory)
 	if err != nil {
 		return nil, err
 	}
-	j.take(orders)
+	j.add(orders)
 	return j, nil
 }
 
@@ -64,8 +63,8 @@ func (j *jobOrders) Changed() <-chan struct{} {
 	return j.changed
 }
 
-// take adds orders to those that are known.
-func (j *jobOrders) take(orders []inspection.JobOrder) {
+// add adds orders to those that are known.
+func (j *jobOrders) add(orders []inspection.JobOrder) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, o := range orders {
@@ -81,13 +80,13 @@ func (j *jobOrders) take(orders []inspection.JobOrder) {
 }
 
 // follow reads the orders that other nodes record, before they take effect, until ctx ends. While the database is
-// away the known ones hold; the journal reports that.
+// unreachable the cached ones apply; the journal reports that.
 func (j *jobOrders) follow(ctx context.Context) {
 	for known := ""; ; {
 		if version, err := j.store.JobOrdersVersion(ctx); err == nil && version != known {
 			if orders, err := j.store.JobOrders(ctx, orderHistory); err == nil {
 				known = version
-				j.take(orders)
+				j.add(orders)
 			}
 		}
 		select {
@@ -104,7 +103,7 @@ func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspec
 	if err != nil {
 		return o, err
 	}
-	j.take([]inspection.JobOrder{o})
+	j.add([]inspection.JobOrder{o})
 	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // and a little longer, for the error of the nodes' clocks
 		select {
 		case <-time.After(min(wait, store.OrderLead) + store.OrderLead/10):

@@ -20,15 +20,14 @@ type Joined struct {
 	Record RecordConfig // zero where the node's configuration names the database already
 }
 
-// Join gets what a node of a cluster needs from one that invited this one, puts it in the data directory, and returns
-// the settings that are to be added to the configuration. The node must not have run on a network yet: it would have a
-// CA of its own.
+// Join redeems an invitation, stores the cluster's secrets in the data directory, and returns the settings to add to
+// the configuration. The node must not have its own CA yet.
 func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 	dir := cfg.Node.DataDir
 	ca, keys := filepath.Join(dir, "certs", "ca.pem"), filepath.Join(dir, "cluster.key")
-	// looked at first, because an invitation can be used once
+	// checked first, because an invitation can be used once
 	if _, err := os.Stat(ca); !errors.Is(err, fs.ErrNotExist) {
-		return Joined{}, fmt.Errorf("%w: %s is there: this node has joined already, or has made credentials by a CA of its own: start it, or remove the folder certs to give them up, and join by a new invitation", inspection.ErrRefused, ca)
+		return Joined{}, fmt.Errorf("%w: %s exists: this node has joined already, or has issued credentials with its own CA: start it, or remove the folder certs to discard them, and join with a new invitation", inspection.ErrRefused, ca)
 	}
 	c, err := proto.ReadCredential(invitation)
 	if err != nil {
@@ -66,11 +65,11 @@ func Join(ctx context.Context, cfg Config, invitation string) (Joined, error) {
 			return Joined{}, err
 		}
 		if err := os.WriteFile(keys, resp.GetKeys(), 0o600); err != nil {
-			return Joined{}, fmt.Errorf("keep the cluster's key: %w", err)
+			return Joined{}, fmt.Errorf("save the cluster's key: %w", err)
 		}
 	}
 	if err := os.WriteFile(ca, resp.GetCa(), 0o600); err != nil {
-		return Joined{}, fmt.Errorf("keep the cluster's CA: %w", err)
+		return Joined{}, fmt.Errorf("save the cluster's CA: %w", err)
 	}
 	return joined, nil
 }
@@ -86,7 +85,7 @@ func joinRecord(cfg Config, resp *assayv1.JoinClusterResponse) (r RecordConfig, 
 		return r, err
 	}
 	if err := os.WriteFile(r.PasswordFile, resp.GetRecordPassword(), 0o600); err != nil {
-		return r, fmt.Errorf("keep the database's password: %w", err)
+		return r, fmt.Errorf("save the database's password: %w", err)
 	}
 	return r, nil
 }

@@ -20,12 +20,12 @@ import (
 )
 
 // EnvPrefix begins the environment variables that override the file: ASSAYD_LISTEN__GRPC sets listen.grpc. Two
-// underscores part section and key. Variables without them are none of ours: Kubernetes sets ASSAYD_PORT and others in
+// underscores separate section and key. Variables without them are ignored: Kubernetes sets ASSAYD_PORT and others in
 // each pod beside a service called assayd.
 const EnvPrefix = "ASSAYD_"
 
-// Load lays the YAML file at path (empty: none), the environment and the key=value pairs of set over Default, in this
-// order. A key that no field has is an error that names it and the nearest one; so is a value that does not fit.
+// Load applies the YAML file at path (empty: none), the environment and the key=value pairs of set on top of Default,
+// in this order. Unknown keys and invalid values are errors.
 func Load(path string, environ []string, set []string) (Config, error) {
 	cfg, err := read(path, environ, set)
 	if err != nil {
@@ -34,8 +34,7 @@ func Load(path string, environ []string, set []string) (Config, error) {
 	return cfg, cfg.Validate()
 }
 
-// LoadToJoin is Load for a node that joins its cluster only now: what it says of the cluster lacks what Join returns,
-// and is left out.
+// LoadToJoin is Load without the cluster settings, which are incomplete until Join has run.
 func LoadToJoin(path string, environ []string, set []string) (Config, error) {
 	cfg, err := read(path, environ, set)
 	if err != nil {
@@ -97,13 +96,13 @@ func envName(key string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(key, ".", "__"))
 }
 
-// checkUnderscores refuses a setting that was written with one underscore for two, which would be passed over.
+// checkUnderscores refuses a setting that was written with one underscore for two, which would be silently ignored.
 func checkUnderscores(environ []string) error {
 	for _, key := range fieldKeys(reflect.TypeFor[Config](), "") {
 		meant := envName(key)
-		slip := strings.ReplaceAll(meant, "__", "_")
-		if slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, slip+"=") }) {
-			return fmt.Errorf("%s in the environment is no setting: write %s, with two underscores", slip, meant)
+		typo := strings.ReplaceAll(meant, "__", "_")
+		if slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, typo+"=") }) {
+			return fmt.Errorf("%s in the environment is not a setting: write %s, with two underscores", typo, meant)
 		}
 	}
 	return nil
@@ -125,17 +124,17 @@ func decode(k *koanf.Koanf, cfg *Config) error {
 	err := k.UnmarshalWithConf("", cfg, koanf.UnmarshalConf{DecoderConfig: &mapstructure.DecoderConfig{
 		TagName:          "koanf",
 		Result:           cfg,
-		WeaklyTypedInput: true, // the environment and --set know strings alone
+		WeaklyTypedInput: true, // the environment and --set supply only strings
 		ErrorUnused:      true,
 		DecodeHook:       mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook, webhooksHook, mapstructure.TextUnmarshallerHookFunc()),
 	}})
 	if err != nil {
-		return fmt.Errorf("configuration: %s; `assayd config` shows each key with its kind and default", oneLine(err))
+		return fmt.Errorf("configuration: %s; `assayd config` shows each key with its description and default", oneLine(err))
 	}
 	return nil
 }
 
-// oneLine says what could not be decoded, each fault as "'key' ...", on one line: a log has one for each entry.
+// oneLine joins decoding errors into one line for the log.
 func oneLine(err error) string {
 	var faults []string
 	for line := range strings.Lines(err.Error()) {
@@ -146,7 +145,7 @@ func oneLine(err error) string {
 	return strings.Join(faults, "; ")
 }
 
-// durationHook refuses a bare number: nobody can tell its unit.
+// durationHook refuses a bare number: its unit is ambiguous.
 func durationHook(from, to reflect.Type, value any) (any, error) {
 	if to != reflect.TypeFor[time.Duration]() {
 		return value, nil
@@ -157,7 +156,7 @@ func durationHook(from, to reflect.Type, value any) (any, error) {
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no duration: write it with its unit, such as 150ms or 2s", s)
+		return nil, fmt.Errorf("%q is not a duration: write it with its unit, such as 150ms or 2s", s)
 	}
 	return d, nil
 }
@@ -169,7 +168,7 @@ func numberToBytes(from, to reflect.Type, value any) (any, error) {
 	return value, nil
 }
 
-// listHook parts the lists of the environment and of --set at their commas.
+// listHook splits the lists of the environment and of --set at their commas.
 func listHook(from, to reflect.Type, value any) (any, error) {
 	if to != reflect.TypeFor[[]string]() || from.Kind() != reflect.String {
 		return value, nil
@@ -186,7 +185,7 @@ func dropEmptySections(k *koanf.Koanf) {
 	}
 }
 
-// checkKeys refuses what no field has.
+// checkKeys rejects unknown keys.
 func checkKeys(keys []string, where string) error {
 	known := fieldKeys(reflect.TypeFor[Config](), "")
 	var bad []string
@@ -255,7 +254,7 @@ func editDistance(a, b string) int {
 	return row[len(b)]
 }
 
-// Print writes the effective configuration as YAML, each field with its comment; what it writes, Load reads.
+// Print writes the effective configuration as YAML, each field with its comment; Load can read the output.
 func (c Config) Print(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# The effective configuration of assayd. Every key may be left out.\n")

@@ -15,15 +15,15 @@ import (
 
 // Names within the data directory.
 const (
-	pushedModels = "models"            // versions that were pushed, where models.dir is not set
-	recordFile   = "activations.jsonl" // which version of each model became active when, by whom and why
+	pushedModels    = "models"            // versions that were pushed, where models.dir is not set
+	activationsFile = "activations.jsonl" // which version of each model became active when, by whom and why
 )
 
-// openModels opens the repository: models.dir, what was pushed into the data directory, and the models that ship.
+// openModels opens the repository: models.dir, what was pushed into the data directory, and the built-in models.
 func openModels(cfg Config) (*models.Repository, error) {
 	own := filepath.Join(cfg.Node.DataDir, pushedModels)
 	w := models.Writable{
-		Dir: cfg.Models.Dir, Record: filepath.Join(cfg.Node.DataDir, recordFile), MaxBytes: int64(cfg.Models.UploadBytes)}
+		Dir: cfg.Models.Dir, Record: filepath.Join(cfg.Node.DataDir, activationsFile), MaxBytes: int64(cfg.Models.UploadBytes)}
 	var behind []models.Root
 	if w.Dir == "" {
 		w.Dir = own

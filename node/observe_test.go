@@ -153,7 +153,7 @@ func TestADirectoryThatIsNotThereIsNamedBeforeAnythingIsOpened(t *testing.T) {
 	}{
 		{"models.dir", func(c *node.Config) { c.Models.Dir = "/no/such/models" }, []string{"models.dir", "/no/such/models", "does not exist", "leave the key out"}},
 		{"recipes.dir", func(c *node.Config) { c.Recipes.Dir = "/no/such/recipes" }, []string{"recipes.dir", "/no/such/recipes", "does not exist", "make it"}},
-		{"a file", func(c *node.Config) { c.Recipes.Dir = "main_test.go" }, []string{"recipes.dir", "main_test.go", "no directory"}},
+		{"a file", func(c *node.Config) { c.Recipes.Dir = "main_test.go" }, []string{"recipes.dir", "main_test.go", "not a directory"}},
 		{"both", func(c *node.Config) { c.Models.Dir, c.Recipes.Dir = "/no/a", "/no/b" }, []string{"models.dir", "recipes.dir"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

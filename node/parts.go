@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// everySecond does something until ctx ends, and logs as an error when it begins to fail. Recipes state the time of a
-// part in seconds.
+// everySecond calls do once a second until ctx ends, and logs the first of consecutive errors.
 func (n *Node) everySecond(ctx context.Context, failure string, do func(context.Context) error) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -28,7 +27,7 @@ func (n *Node) everySecond(ctx context.Context, failure string, do func(context.
 	}
 }
 
-// closeParts closes parts whose time is over. Those of the time when no node ran are among the first.
+// closeParts closes timed-out parts, including those that timed out while no node ran.
 func (n *Node) closeParts(ctx context.Context) error {
 	_, err := n.store.CloseParts(ctx)
 	return err

@@ -17,7 +17,7 @@ import (
 // openLocalCerts gives a node whose gRPC port is plain loopback a certificate for its peers. Its CA is shared by the
 // nodes of one user, so they need no invitation. It is valid on that port only, never on a network.
 func (n *Node) openLocalCerts() (err error) {
-	if n.cfg.asks(n.cfg.Listen.GRPC) {
+	if n.cfg.requiresAuth(n.cfg.Listen.GRPC) {
 		return nil
 	}
 	ca := n.cfg.Cluster.LocalCAFile
@@ -29,22 +29,22 @@ func (n *Node) openLocalCerts() (err error) {
 		ca = filepath.Join(dir, "assay", "local-ca.pem")
 	}
 	n.localCerts, err = certs.Open(certs.Config{
-		Dir: filepath.Join(n.cfg.Node.DataDir, "local-certs"), Node: n.cfg.Name(), Hosts: n.cfg.certified(), SharedCA: ca,
+		Dir: filepath.Join(n.cfg.Node.DataDir, "local-certs"), Node: n.cfg.Name(), Hosts: n.cfg.certificateHosts(), SharedCA: ca,
 	}, n.log)
 	return err
 }
 
 // transport implements cluster.Transport: mutual TLS, whatever address the member claims.
 func (n *Node) transport(to cluster.Member) credentials.TransportCredentials {
-	keeper := cmp.Or(n.localCerts, n.certs)
+	manager := cmp.Or(n.localCerts, n.certs)
 	host, _, _ := net.SplitHostPort(to.GRPC)
-	return peerCredentials{credentials.NewTLS(keeper.Client(to.Name, host)), keeper}
+	return peerCredentials{credentials.NewTLS(manager.Client(to.Name, host)), manager}
 }
 
 // peerCredentials close a connection to another node when that node's certificate expires or is revoked.
 type peerCredentials struct {
 	credentials.TransportCredentials
-	keeper *certs.Manager
+	manager *certs.Manager
 }
 
 func (p peerCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -53,12 +53,12 @@ func (p peerCredentials) ClientHandshake(ctx context.Context, authority string, 
 		return nil, nil, err
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
-	stop := context.AfterFunc(p.keeper.Valid(tlsInfo.State), func() { _ = raw.Close() }) //nolint:contextcheck // it outlives the handshake
+	stop := context.AfterFunc(p.manager.Valid(tlsInfo.State), func() { _ = raw.Close() }) //nolint:contextcheck // it outlives the handshake
 	return peerConn{conn, stop}, info, nil
 }
 
 func (p peerCredentials) Clone() credentials.TransportCredentials {
-	return peerCredentials{p.TransportCredentials.Clone(), p.keeper}
+	return peerCredentials{p.TransportCredentials.Clone(), p.manager}
 }
 
 type peerConn struct {

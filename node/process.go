@@ -7,30 +7,26 @@ import (
 	"time"
 )
 
-// A thread of Go's, its monitor, looks every 20 us for goroutines that have been in C or in the kernel for long, to
-// give the slot that they hold to another one. Models run for milliseconds and disks sync for hundreds of microseconds,
-// so it always finds some: it woke up 3,700 times a second and used 9 % of a core (measured, 2 cores, Linux 6.18). With
-// a slot for every thread that infers and one for every two cores nobody waits for the monitor, and it may look more
-// seldom. Each slot that is free has a thread woken up for the little that there is to do, in the way of a model: one
-// for every core cost 2 % more.
-const monitorSlack = 2 * time.Millisecond
+// Go's sysmon thread polls every 20 us for goroutines blocked in C or the kernel, to hand off their P. Inference and
+// fsync always block that long, so it woke 3,700 times a second and used 9 % of a core (2 cores, Linux 6.18). With one
+// P per inference thread plus one per two cores, nothing waits for a handoff and sysmon can poll less often. More Ps
+// wake threads that compete with inference: one per core cost 2 % more.
+const sysmonSlack = 2 * time.Millisecond
 
-// cores is how many processors this process may use: where a container's quota or an affinity says so, fewer than the
-// machine has. It is read before Settle asks for more slots than that.
+// cores is the number of processors that the CPU quota and affinity allow. It is read before GOMAXPROCS is raised.
 var cores = runtime.GOMAXPROCS(0)
 
-// Settle makes the process fit for so many native threads that infer, and returns their number: where it is 0, one for
-// each core that the process may use. It is for a process that does nothing else, such as a node's, and is called once;
-// GOMAXPROCS in the environment wins.
-func Settle(threads int, log *slog.Logger) int {
+// TuneScheduler tunes the Go scheduler for a number of native inference threads (0: one per core), and returns that
+// number. Call it once, in a dedicated process. GOMAXPROCS in the environment takes precedence.
+func TuneScheduler(threads int, log *slog.Logger) int {
 	if threads == 0 {
 		threads = cores
 	}
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS((cores+1)/2 + threads)
 	}
-	if err := slowMonitor(monitorSlack); err != nil {
-		log.Debug("Go's monitor keeps its pace, which costs some CPU", "error", err)
+	if err := slowSysmon(sysmonSlack); err != nil {
+		log.Debug("cannot slow down Go's sysmon thread, which costs some CPU", "error", err)
 	}
 	return threads
 }

@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// slowMonitor lets the kernel wake Go's monitor up to slack later than it asked for.
-func slowMonitor(slack time.Duration) error {
-	thread, err := monitor()
+// slowSysmon sets the timer slack of Go's sysmon thread.
+func slowSysmon(slack time.Duration) error {
+	thread, err := findSysmon()
 	if err != nil {
 		return err
 	}
@@ -24,38 +24,37 @@ func slowMonitor(slack time.Duration) error {
 }
 
 const (
-	// monitorSearch bounds how long monitor looks. Mostly it takes some milliseconds.
-	monitorSearch = time.Second
-	// monitorNaps is how often the monitor must be seen napping.
-	monitorNaps = 20
+	// sysmonSearch limits the search for sysmon, which usually takes milliseconds.
+	sysmonSearch = time.Second
+	// sysmonSleeps is how often sysmon must be seen in nanosleep.
+	sysmonSleeps = 20
 )
 
-// monitor finds the thread of Go's monitor: the oldest that naps by the system call nanosleep while a goroutine works,
-// as this one does. Threads that run goroutines nap so too, now and then, and are younger. Threads of C libraries such
-// as OpenBLAS may be older, and sleep by other calls.
-func monitor() (int, error) {
-	naps := map[int]int{}
-	for until := time.Now().Add(monitorSearch); time.Now().Before(until); {
-		if err := countNaps(naps); err != nil {
+// findSysmon returns the id of the sysmon thread: the oldest that calls nanosleep while a goroutine is busy. Worker
+// threads also call it occasionally, but are younger. Threads of C libraries such as OpenBLAS may be older, but use
+// other calls.
+func findSysmon() (int, error) {
+	sleeps := map[int]int{}
+	for until := time.Now().Add(sysmonSearch); time.Now().Before(until); {
+		if err := countSleeps(sleeps); err != nil {
 			return 0, err
 		}
-		if len(naps) == 0 {
+		if len(sleeps) == 0 {
 			continue
 		}
-		oldest := slices.MinFunc(slices.Collect(maps.Keys(naps)), func(a, b int) int { return cmp.Compare(age(a), age(b)) })
-		if naps[oldest] >= monitorNaps {
+		oldest := slices.MinFunc(slices.Collect(maps.Keys(sleeps)), func(a, b int) int { return cmp.Compare(age(a), age(b)) })
+		if sleeps[oldest] >= sysmonSleeps {
 			return oldest, nil
 		}
 	}
-	return 0, fmt.Errorf("no thread was seen napping %d times within %v", monitorNaps, monitorSearch)
+	return 0, fmt.Errorf("no thread was seen in nanosleep %d times within %v", sysmonSleeps, sysmonSearch)
 }
 
-// age orders threads by when they were started. Their numbers begin anew at some point: a difference below 0 comes
-// after all others.
+// age orders threads by when they were started. Thread ids wrap around, so a negative difference sorts last.
 func age(thread int) uint32 { return uint32(thread - os.Getpid()) } //nolint:gosec // wraps as meant
 
-// countNaps adds one for each thread that naps now, besides the first one of the process, which runs goroutines.
-func countNaps(naps map[int]int) error {
+// countSleeps increments the count of each thread that is in nanosleep, except the main thread.
+func countSleeps(sleeps map[int]int) error {
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
 		return err
@@ -73,7 +72,7 @@ func countNaps(naps map[int]int) error {
 			return err
 		}
 		if number, _, _ := strings.Cut(string(call), " "); number == strconv.Itoa(syscall.SYS_NANOSLEEP) {
-			naps[id]++
+			sleeps[id]++
 		}
 	}
 	return nil

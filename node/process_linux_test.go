@@ -17,7 +17,7 @@ func TestTheMonitorIsFound(t *testing.T) {
 		t.Skipf("the kernel does not say what a thread waits for: %v", err)
 	}
 	const slack = 2345678 * time.Nanosecond
-	if err := slowMonitor(slack); err != nil {
+	if err := slowSysmon(slack); err != nil {
 		t.Fatal(err)
 	}
 	threads, err := os.ReadDir("/proc/self/task")

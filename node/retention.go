@@ -2,7 +2,7 @@ package node
 
 import "github.com/assay-vision/assay/store/bucket"
 
-// RetentionConfig says how long results stay.
+// RetentionConfig configures result retention.
 type RetentionConfig struct {
 	Days int `koanf:"days" doc:"Days to keep results, parts and their images in the database of record.url. The shortest setting of all nodes applies. 0: for ever."`
 }

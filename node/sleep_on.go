@@ -21,11 +21,11 @@ import (
 // cores.
 const sleepSpec = "sleep:"
 
-// slowBy is by how much SIGUSR1 makes such a node slower, as a machine that grows hot does.
+// slowBy is the slowdown factor of SIGUSR1, which simulates thermal throttling.
 const slowBy = 4
 
-// withSleep lets each run sleep after its work: ASSAY_FAILPOINT=sleep:40ms means so long for each sample. SIGUSR1 makes
-// it four times as long from then on, SIGUSR2 what it was.
+// withSleep adds a delay to each run: ASSAY_FAILPOINT=sleep:40ms adds 40 ms per sample. SIGUSR1 quadruples the delay,
+// SIGUSR2 restores it.
 func withSleep(r inference.Runtime) inference.Runtime {
 	text, ok := strings.CutPrefix(os.Getenv("ASSAY_FAILPOINT"), sleepSpec)
 	if !ok {

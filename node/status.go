@@ -14,12 +14,11 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/server"
 )
 
 // Status implements server.Status.
-func (n *Node) Status(ctx context.Context) server.NodeStatus {
-	s := server.NodeStatus{
+func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
+	s := inspection.NodeStatus{
 		Version:   n.version,
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 	}
@@ -41,7 +40,7 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 	}
 	var err error
 	var notKept string
-	// the journal takes frames
+	// An unreachable database does not affect readiness: the journal accepts frames.
 	if s.Storage, notKept, err = n.storage(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
 		s.Reasons = append(s.Reasons, err.Error())
 	}
@@ -64,29 +63,29 @@ func (n *Node) Status(ctx context.Context) server.NodeStatus {
 	return s
 }
 
-// diskReserve is what a commit needs to be sure of: the write-ahead log grows by pages.
+// diskReserve is the free space that a commit needs: the write-ahead log grows by pages.
 const diskReserve = 1 << 20
 
-// diskRetry is how long cameras stay away from a disk that refused although it has space. Only a commit can clear it.
+// diskRetry is how long cameras avoid a node whose write failed despite free space. Only a commit can clear it.
 const diskRetry = time.Minute
 
-func (n *Node) recording() server.Recording {
-	r := server.Recording{DatabaseAway: n.databaseAway()}
+func (n *Node) recording() inspection.RecordingStatus {
+	r := inspection.RecordingStatus{DatabaseAway: n.databaseAway()}
 	if at, refused := n.desk.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
-		r.DiskRefuses = time.Since(at) < diskRetry || err != nil || free < diskReserve
+		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < diskReserve
 	}
 	return r
 }
 
-// storage also says what to do so that images are kept again, where none are.
-func (n *Node) storage(ctx context.Context) (_ server.Storage, notKept string, _ error) {
+// storage also returns the remedy if images are not being kept.
+func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
 	st, err := n.images.Stats(ctx)
 	if err != nil {
-		return server.Storage{Directory: n.cfg.Node.DataDir}, "", fmt.Errorf("read the data directory: %w", err)
+		return inspection.StorageStatus{Directory: n.cfg.Node.DataDir}, "", fmt.Errorf("read the data directory: %w", err)
 	}
 	kept := st.Images[inspection.ImageKept]
-	s := server.Storage{
+	s := inspection.StorageStatus{
 		Directory: n.cfg.Node.DataDir, Free: uint64(max(st.FreeBytes, 0)), Used: uint64(max(kept.Bytes+st.DatabaseBytes, 0)),
 		ImageBudget: uint64(n.cfg.Images.Budget), ImageBytes: uint64(max(kept.Bytes, 0)),
 		Images: map[string]uint64{}, DaysLeft: st.DaysLeft, Full: st.FreeBytes < diskReserve,
@@ -100,7 +99,7 @@ func (n *Node) storage(ctx context.Context) (_ server.Storage, notKept string, _
 	return s, st.NotKept, nil
 }
 
-// frames reads what the desk counted of the line's frames, so that status and /metrics never disagree.
+// frames reads the production frame counters, so that status and /metrics never disagree.
 func (n *Node) frames() (byVerdict map[string]uint64, misses uint64) {
 	byVerdict = map[string]uint64{}
 	families, err := n.reg.Gather()

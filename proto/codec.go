@@ -63,8 +63,8 @@ func (c *Codec) Unmarshal(data mem.BufferSlice, v any) error {
 const (
 	streamWindow     = 8 << 20
 	connectionWindow = 16 << 20
-	frameBuffer      = 256 << 10 // where frames are read or written; pooled, and none is held while nothing comes
-	replyBuffer      = 32 << 10  // where replies are
+	frameBuffer      = 256 << 10 // for image traffic; pooled, and released while idle
+	replyBuffer      = 32 << 10  // for replies
 )
 
 // maxReply is the largest message that a client takes: a page of a thousand results with all their candidates.
@@ -82,8 +82,8 @@ func ServerOptions(maxUpstream, maxMessage int) []grpc.ServerOption {
 	}
 }
 
-// DialOptions make a gRPC client send Upstream messages without copying their images. How large they may be is the
-// node's word (Welcome), so the client sets no limit of its own.
+// DialOptions make a gRPC client send Upstream messages without copying their images. The node announces the size limit
+// in Welcome, so the client sets no limit of its own.
 func DialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(NewCodec(0)), grpc.MaxCallRecvMsgSize(maxReply)),
@@ -92,9 +92,8 @@ func DialOptions() []grpc.DialOption {
 	}
 }
 
-// Connect is how every program of the project reaches a node: plaintext unless opts bring transport credentials, and
-// never through the proxy of the environment. HTTPS_PROXY on a plant's PC names the office's way to the Internet;
-// frames go straight to the node. Who needs another way gives a grpc.WithContextDialer.
+// Connect dials a node, in plaintext unless opts include transport credentials. It ignores HTTPS_PROXY, which on a
+// plant PC usually names the office's Internet proxy. Pass grpc.WithContextDialer to use another route.
 func Connect(addr string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	own := []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()}
 	conn, err := grpc.NewClient(addr, append(own, opts...)...)

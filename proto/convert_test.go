@@ -18,6 +18,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/prototest"
 )
 
 // fill draws a value for every exported field of v, so that a field that is added to a word and forgotten in a
@@ -160,7 +161,7 @@ func TestRoundTrips(t *testing.T) {
 	})
 	t.Run("Query", func(t *testing.T) {
 		roundTrip(t, nil, func(q inspection.Query) inspection.Query {
-			back, err := proto.ToQuery(wire(proto.FromQuery(q)))
+			back, err := proto.ToQuery(wire(prototest.FromQuery(q)))
 			if err != nil {
 				panic(err)
 			}

@@ -26,7 +26,7 @@ type Credential struct {
 	HTTP      []string `json:"http,omitempty"` // host:port of HTTP
 	Key       string   `json:"key"`
 	CA        string   `json:"ca,omitempty"`    // certificates to trust, as PEM
-	Plain     bool     `json:"plain,omitempty"` // the addresses of gRPC are of the node's own machine, and speak no TLS
+	Plain     bool     `json:"plain,omitempty"` // the gRPC addresses are loopback and do not use TLS
 }
 
 // ReadCredential reads a credential file. Errors say what to do.
@@ -37,12 +37,12 @@ func ReadCredential(path string) (*Credential, error) {
 	}
 	c := &Credential{}
 	if err := json.Unmarshal(inspection.PlainText(text), c); err != nil || c.Key == "" || len(c.Addresses) == 0 {
-		return nil, fmt.Errorf("%w: %s is no credential: it is what 'assay keys create' prints", inspection.ErrInvalid, path)
+		return nil, fmt.Errorf("%w: %s is not a credential file: create one with 'assay keys create'", inspection.ErrInvalid, path)
 	}
 	return c, nil
 }
 
-// DialOptions make a client prove who it is, and know the node.
+// DialOptions authenticate the client and verify the node.
 func (c *Credential) DialOptions() ([]grpc.DialOption, error) {
 	if c.Plain {
 		return []grpc.DialOption{grpc.WithPerRPCCredentials(bearer{c.Key, false})}, nil
@@ -59,12 +59,12 @@ func (c *Credential) DialOptions() ([]grpc.DialOption, error) {
 
 // bearer sends a key with each call.
 type bearer struct {
-	key     string
-	private bool // never without TLS
+	key        string
+	requireTLS bool // never without TLS
 }
 
 func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
 	return map[string]string{"authorization": "Bearer " + b.key}, nil
 }
 
-func (b bearer) RequireTransportSecurity() bool { return b.private }
+func (b bearer) RequireTransportSecurity() bool { return b.requireTLS }

@@ -12,7 +12,7 @@ import (
 // span is a run of bytes of a message.
 type span struct{ start, size int }
 
-// cursor reads protobuf fields from a message that lies in pieces. A piece may end anywhere, also within a number.
+// cursor reads protobuf fields from a fragmented message. A fragment may end anywhere, even within a varint.
 type cursor struct {
 	data  mem.BufferSlice
 	piece int // index into data
@@ -67,7 +67,7 @@ func (c *cursor) copy(dst []byte, n int) ([]byte, error) {
 	return dst, nil
 }
 
-// varint reads one number, byte by byte, as protowire would from bytes in a row.
+// varint reads one varint, as protowire would from contiguous bytes.
 func (c *cursor) varint() (uint64, error) {
 	for c.rawN = 0; c.rawN < len(c.raw); {
 		b := c.next(1)

@@ -137,13 +137,13 @@ func ToAnnounced(a *assayv1.Announced) inspection.Announcement {
 	}
 }
 
-// FromDrop returns the message for a run of frames that a camera gave up.
+// FromDrop returns the message for a range of dropped frames.
 func FromDrop(d inspection.Drop) *assayv1.Dropped {
 	return &assayv1.Dropped{FirstSeq: d.First, LastSeq: d.Last, Reason: d.Reason, Simulated: d.Simulated, At: FromTime(d.At),
 		Serial: d.Serial, RunId: d.RunID, Recipe: d.Recipe, Detail: d.Detail}
 }
 
-// ToDrop returns the run of frames that a camera gave up; key is the stream's.
+// ToDrop returns the range of dropped frames; key is the stream's.
 func ToDrop(key inspection.FrameKey, d *assayv1.Dropped) inspection.Drop {
 	key.Seq = 0
 	return inspection.Drop{

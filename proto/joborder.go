@@ -7,7 +7,7 @@ import (
 
 // FromJobOrders returns the messages for job orders.
 func FromJobOrders(orders []inspection.JobOrder) []*assayv1.JobOrder {
-	return each(orders, FromJobOrder)
+	return mapSlice(orders, FromJobOrder)
 }
 
 // FromJobOrder returns the message for a job order.

@@ -13,7 +13,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Source:  FromSource(j.Source),
 		Reason:  string(j.Reason),
 		Detail:  j.Detail,
-		Defects: each(j.Defects, FromDefect),
+		Defects: mapSlice(j.Defects, FromDefect),
 		Facts:   FromFacts(j.Facts),
 		Model:   FromModelRef(j.Model),
 		Recipe:  FromRecipeRef(j.Recipe),
@@ -32,7 +32,7 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Source:  ToSource(j.GetSource()),
 		Reason:  inspection.Reason(j.GetReason()),
 		Detail:  j.GetDetail(),
-		Defects: each(j.GetDefects(), ToDefect),
+		Defects: mapSlice(j.GetDefects(), ToDefect),
 		Facts:   ToFacts(j.GetFacts()),
 		Model:   ToModelRef(j.GetModel()),
 		Recipe:  ToRecipeRef(j.GetRecipe()),
@@ -43,8 +43,8 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 	}
 }
 
-// each converts a list and keeps an empty one nil.
-func each[A, B any](in []A, convert func(A) B) []B {
+// mapSlice converts a list and keeps an empty one nil.
+func mapSlice[A, B any](in []A, convert func(A) B) []B {
 	if len(in) == 0 {
 		return nil
 	}

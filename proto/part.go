@@ -15,7 +15,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		Id: string(p.ID), Line: p.Line, Station: p.Station, Serial: p.Serial, RunId: p.RunID, Run: fromInt(p.Run),
 		Lot: p.Lot, WorkOrder: p.WorkOrder, Product: p.Product, Recipe: p.Recipe, RecipeRevision: fromInt(p.RecipeRevision), OtherRecipe: p.OtherRecipe,
 		Verdict: FromVerdict(p.Verdict), Complete: p.Complete, Closed: p.Closed, Replaced: p.Replaced, Missing: p.Missing(),
-		Views: each(p.Views, fromView), First: FromTime(p.First), Last: FromTime(p.Last), Revision: p.Revision, Until: FromTime(p.Until),
+		Views: mapSlice(p.Views, fromView), First: FromTime(p.First), Last: FromTime(p.Last), Revision: p.Revision, Until: FromTime(p.Until),
 		Number: p.Number, SerialInDoubt: p.SerialInDoubt,
 	}
 }
@@ -27,7 +27,7 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 	}
 	return &assayv1.PartView{
 		View: v.View, Verdict: FromVerdict(v.Verdict()), Frames: fromInt(frames),
-		ResultIds: each(v.Results, func(id inspection.ResultID) string { return string(id) }),
+		ResultIds: mapSlice(v.Results, func(id inspection.ResultID) string { return string(id) }),
 	}
 }
 
@@ -36,7 +36,7 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 func ToPartQuery(f *assayv1.PartFilter) (inspection.PartQuery, error) {
 	q := inspection.PartQuery{
 		Serial: f.GetSerial(), Line: f.GetLine(), Station: f.GetStation(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(),
-		Product: f.GetProduct(), Recipe: f.GetRecipe(), RunID: f.GetRunId(), Verdicts: each(f.GetVerdicts(), ToVerdict),
+		Product: f.GetProduct(), Recipe: f.GetRecipe(), RunID: f.GetRunId(), Verdicts: mapSlice(f.GetVerdicts(), ToVerdict),
 		From: ToTime(f.GetFrom()), To: ToTime(f.GetTo()), Lines: f.GetLines(),
 	}
 	for _, v := range f.GetVerdicts() {

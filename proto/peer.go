@@ -12,13 +12,13 @@ func FromClass(c inspection.Class) assayv1.JobClass {
 	return known(assayv1.JobClass(c), assayv1.JobClass_name)
 }
 
-// ToClass returns ClassLine, a part is waiting, for a number that is no class.
+// ToClass returns ClassLine, the most urgent class, for an unknown number.
 func ToClass(c assayv1.JobClass) inspection.Class {
 	return inspection.Class(known(c, assayv1.JobClass_name))
 }
 
-// FromJob returns the frame under which a job travels to another node; its image travels beside it. reserve is what the
-// way back takes: it is left out of the time that the other node gets.
+// FromJob returns the message that forwards a job to a peer, without the image. reserve is the return latency, which is
+// deducted from the peer's time budget.
 func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 	m := &assayv1.Job{Key: FromKey(job.Frame.Key), ModelDigest: job.Model.Digest, Class: FromClass(job.Class)}
 	if job.Recipe != nil {
@@ -50,7 +50,7 @@ func FromForecast(f inspection.Forecast) *assayv1.Forecast {
 	return &assayv1.Forecast{Wait: FromDuration(f.Wait), Takes: FromDuration(f.Takes), Each: FromDuration(f.Each)}
 }
 
-// ToForecast returns the forecast in a message. One with a negative time, which no node says, is read as unknown.
+// ToForecast returns the forecast in a message. One with a negative time, which no node sends, is read as unknown.
 func ToForecast(m *assayv1.Forecast) inspection.Forecast {
 	f := inspection.Forecast{Wait: ToDuration(m.GetWait()), Takes: ToDuration(m.GetTakes()), Each: ToDuration(m.GetEach())}
 	if min(f.Wait, f.Takes, f.Each) < 0 {

@@ -48,8 +48,8 @@ func (p *bufferPool) Put(b *[]byte) {
 	}
 }
 
-// join copies an image out of the pieces in which it arrived, so that all who read it after that (checksum, decoder,
-// disk) have it in a row. Its buffer comes from the pool and goes back there with the last reference.
+// join copies an image's fragments into one contiguous buffer for checksum, decoder and disk. The buffer returns to the
+// pool when its last reference is released.
 func (p *bufferPool) join(data mem.BufferSlice, s span) *inspection.Buffer {
 	b := p.Get(s.size)
 	start, at := s.start, 0

@@ -7,23 +7,6 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromQuery returns the request for a query.
-func FromQuery(q inspection.Query) *assayv1.ListResultsRequest {
-	return &assayv1.ListResultsRequest{Filter: FromFilter(q), PageSize: fromInt(q.Limit), Cursor: q.Cursor, Ascending: q.Ascending}
-}
-
-// FromFilter returns the filter of a query, without its page and order.
-func FromFilter(q inspection.Query) *assayv1.ResultFilter {
-	return &assayv1.ResultFilter{
-		Serial: q.Serial, RunId: q.RunID, Lot: q.Lot, WorkOrder: q.WorkOrder,
-		Line: q.Line, Station: q.Station, Camera: q.Camera, Session: q.Session,
-		Product: q.Product, Recipe: q.Recipe, Model: q.Model, ModelVersion: q.ModelVersion,
-		Verdicts: each(q.Verdicts, FromVerdict), DefectClass: q.DefectClass,
-		From: FromTime(q.From), To: FromTime(q.To),
-		Simulated: known(assayv1.Simulated(q.Simulated), assayv1.Simulated_name), Open: q.Open, Lines: q.Lines,
-	}
-}
-
 // ToQuery returns the query in a request, or ErrInvalid naming the field. It does not check the page size or the names.
 func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	q, err := ToFilter(r.GetFilter())
@@ -38,7 +21,7 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 		Serial: f.GetSerial(), RunID: f.GetRunId(), Lot: f.GetLot(), WorkOrder: f.GetWorkOrder(),
 		Line: f.GetLine(), Station: f.GetStation(), Camera: f.GetCamera(), Session: f.GetSession(),
 		Product: f.GetProduct(), Recipe: f.GetRecipe(), Model: f.GetModel(), ModelVersion: f.GetModelVersion(),
-		Verdicts: each(f.GetVerdicts(), ToVerdict), DefectClass: f.GetDefectClass(),
+		Verdicts: mapSlice(f.GetVerdicts(), ToVerdict), DefectClass: f.GetDefectClass(),
 		From: ToTime(f.GetFrom()), To: ToTime(f.GetTo()),
 		Simulated: inspection.SimulatedFilter(known(f.GetSimulated(), assayv1.Simulated_name)), Open: f.GetOpen(), Lines: f.GetLines(),
 	}

@@ -5,7 +5,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromResult returns the message for a result. Where the store keeps the image (Image.Ref) stays here.
+// FromResult returns the message for a result. The storage location (Image.Ref) is omitted.
 func FromResult(r inspection.Result) *assayv1.Result {
 	f := r.Frame
 	return &assayv1.Result{
@@ -18,9 +18,9 @@ func FromResult(r inspection.Result) *assayv1.Result {
 			Attempt: fromSize(f.Attempt), Budget: FromDuration(f.Budget),
 		},
 		Image:        FromImageInfo(r.Image),
-		Judgements:   each(r.Judgements, FromJudgement),
-		Announced:    each(r.Announced, fromAnnouncement),
-		Dispositions: each(r.Dispositions, fromDisposition),
+		Judgements:   mapSlice(r.Judgements, FromJudgement),
+		Announced:    mapSlice(r.Announced, fromAnnouncement),
+		Dispositions: mapSlice(r.Dispositions, fromDisposition),
 		Received:     FromTime(r.Received),
 		Recorded:     FromTime(r.Recorded),
 		Revision:     r.Revision,
@@ -30,7 +30,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 	}
 }
 
-// ToResult returns the result in a message. What its Frame says of the image is what the image's row says.
+// ToResult returns the result in a message. Frame.Image is filled from the image info.
 func ToResult(m *assayv1.Result) inspection.Result {
 	f, image := m.GetFrame(), ToImageInfo(m.GetImage())
 	r := inspection.Result{
@@ -42,9 +42,9 @@ func ToResult(m *assayv1.Result) inspection.Result {
 			Image: inspection.Image{Format: image.Format, PixelFormat: image.PixelFormat, Width: image.Width, Height: image.Height, Stride: image.Stride},
 		},
 		Image:        image,
-		Judgements:   each(m.GetJudgements(), ToJudgement),
-		Announced:    each(m.GetAnnounced(), toAnnouncement),
-		Dispositions: each(m.GetDispositions(), toDisposition),
+		Judgements:   mapSlice(m.GetJudgements(), ToJudgement),
+		Announced:    mapSlice(m.GetAnnounced(), toAnnouncement),
+		Dispositions: mapSlice(m.GetDispositions(), toDisposition),
 		Effective:    ToEffect(m.GetEffective()),
 		Received:     ToTime(m.GetReceived()),
 		Recorded:     ToTime(m.GetRecorded()),
@@ -90,12 +90,12 @@ func toAnnouncement(a *assayv1.Announcement) inspection.Announcement {
 func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 	return &assayv1.Disposition{
 		Id: d.ID, Kind: string(d.Kind), Judgement: fromInt(d.Judgement), DefectId: fromInt(d.DefectID), Of: d.Of, Class: d.Class, Code: d.Code,
-		Box: fromPlace(d.Box), Blind: d.Blind, Operator: d.Operator, Comment: d.Comment, At: FromTime(d.At), Revision: d.Revision,
+		Box: fromOptionalBox(d.Box), Blind: d.Blind, Operator: d.Operator, Comment: d.Comment, At: FromTime(d.At), Revision: d.Revision,
 	}
 }
 
-// fromPlace returns the message for a box, and nil for the zero one, which is no place.
-func fromPlace(b inspection.Box) *assayv1.Box {
+// fromOptionalBox returns the message for a box, and nil for the zero box.
+func fromOptionalBox(b inspection.Box) *assayv1.Box {
 	if b == (inspection.Box{}) {
 		return nil
 	}
@@ -110,9 +110,9 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 	}
 }
 
-// ToWords returns the words of one person, without their time.
-func ToWords(operator string, words []*assayv1.Word) []inspection.Disposition {
-	return each(words, func(w *assayv1.Word) inspection.Disposition {
+// ToDispositions returns one operator's dispositions, without timestamps.
+func ToDispositions(operator string, words []*assayv1.Word) []inspection.Disposition {
+	return mapSlice(words, func(w *assayv1.Word) inspection.Disposition {
 		return inspection.Disposition{
 			ID: w.GetId(), Kind: inspection.DispositionKind(w.GetKind()), Judgement: int(w.GetJudgement()), DefectID: int(w.GetDefectId()),
 			Of: w.GetOf(), Class: w.GetClass(), Code: w.GetCode(), Box: ToBox(w.GetBox()), Blind: w.GetBlind(),

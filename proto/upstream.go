@@ -37,10 +37,10 @@ const (
 	frameImageField   protowire.Number = 15
 )
 
-// errHeader says that a message is all header.
+// errHeader reports a message that exceeds MaxHeaderBytes.
 var errHeader = fmt.Errorf("%w: an InspectRequest without its image has more than %d bytes", inspection.ErrInvalid, MaxHeaderBytes)
 
-// marshal writes the message so that the image is sent from where it lies.
+// marshal encodes the message without copying the image.
 func (u *Upstream) marshal() (mem.BufferSlice, error) {
 	frame := u.Msg.GetFrame()
 	switch {
@@ -61,16 +61,16 @@ func (u *Upstream) marshal() (mem.BufferSlice, error) {
 	head = protowire.AppendTag(head, frameImageField, protowire.BytesType)
 	head = protowire.AppendVarint(head, uint64(size))
 
-	data := append(make(mem.BufferSlice, 0, 3), mem.SliceBuffer(head), lent(u.Image))
+	data := append(make(mem.BufferSlice, 0, 3), mem.SliceBuffer(head), zeroCopyBuffer(u.Image))
 	if unknown := u.Msg.ProtoReflect().GetUnknown(); len(unknown) > 0 {
 		data = append(data, mem.SliceBuffer(unknown))
 	}
 	return data, nil
 }
 
-// lent is an image as gRPC sends it, without a copy. It holds a reference, which the transport gives back when it has
-// written the bytes. What is too small for gRPC to count references on is copied.
-func lent(image *inspection.Buffer) mem.Buffer {
+// zeroCopyBuffer wraps an image for gRPC without copying. It holds a reference until the transport has written the
+// bytes. Images below gRPC's reference-counting threshold are copied.
+func zeroCopyBuffer(image *inspection.Buffer) mem.Buffer {
 	data := image.Bytes()
 	if mem.IsBelowBufferPoolingThreshold(len(data)) {
 		return mem.SliceBuffer(slices.Clone(data))
@@ -79,7 +79,7 @@ func lent(image *inspection.Buffer) mem.Buffer {
 	return mem.NewBuffer(&data, releaser{image.Ref()})
 }
 
-// releaser is a buffer pool that takes nothing back but a reference on an image.
+// releaser is a mem.BufferPool whose Put releases an image reference.
 type releaser struct{ image *inspection.Buffer }
 
 func (r releaser) Get(n int) *[]byte { b := make([]byte, n); return &b }

@@ -22,8 +22,8 @@ const (
 	WebhookSignature = "Webhook-Signature"
 )
 
-// webhookAge is how old or new a signed message may be, so that nobody sends a caught one again later.
-const webhookAge = 5 * time.Minute
+// maxWebhookAge bounds the age and clock skew of a signed message, to limit replay attacks.
+const maxWebhookAge = 5 * time.Minute
 
 // PartJSON writes a part as GET /v1/parts does.
 func PartJSON(p inspection.Part) ([]byte, error) {
@@ -31,7 +31,7 @@ func PartJSON(p inspection.Part) ([]byte, error) {
 }
 
 // ParseSecrets reads the secrets of a webhook, one a line: base64 of 24 to 64 bytes, with or without the prefix
-// "whsec_". ErrInvalid says which line is none.
+// "whsec_". ErrInvalid names an invalid line.
 func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 	number := 0
 	for line := range strings.Lines(string(inspection.PlainText(file))) {
@@ -41,7 +41,7 @@ func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 		}
 		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(line, "whsec_"))
 		if err != nil || len(secret) < 24 || len(secret) > 64 {
-			return nil, fmt.Errorf("%w: line %d is no secret: write one with `openssl rand -base64 32`", inspection.ErrInvalid, number)
+			return nil, fmt.Errorf("%w: line %d is not a valid secret: write one with `openssl rand -base64 32`", inspection.ErrInvalid, number)
 		}
 		secrets = append(secrets, secret)
 	}
@@ -51,7 +51,7 @@ func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 	return secrets, nil
 }
 
-// SignWebhook returns the headers of a message, signed with each secret that lives.
+// SignWebhook returns the headers of a message, signed with every secret.
 func SignWebhook(secrets [][]byte, id string, at time.Time, body []byte) map[string]string {
 	stamp := strconv.FormatInt(at.Unix(), 10)
 	signatures := make([]string, len(secrets))
@@ -68,7 +68,7 @@ func signature(secret []byte, id, stamp string, body []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// VerifyWebhook reports why a message is not one that a node signed, or nil.
+// VerifyWebhook checks a message's timestamp and signature.
 func VerifyWebhook(secrets [][]byte, header map[string][]string, now time.Time, body []byte) error {
 	get := textproto.MIMEHeader(header).Get
 	id, stamp := get(WebhookID), get(WebhookTimestamp)
@@ -76,7 +76,7 @@ func VerifyWebhook(secrets [][]byte, header map[string][]string, now time.Time, 
 	switch age := now.Sub(time.Unix(seconds, 0)); {
 	case err != nil || id == "":
 		return fmt.Errorf("%w: %s or %s is missing", inspection.ErrInvalid, WebhookID, WebhookTimestamp)
-	case age > webhookAge || age < -webhookAge:
+	case age > maxWebhookAge || age < -maxWebhookAge:
 		return fmt.Errorf("%w: the message was signed at %s: set the clocks of both machines", inspection.ErrInvalid, time.Unix(seconds, 0).UTC().Format(time.RFC3339))
 	}
 	for _, signed := range strings.Fields(get(WebhookSignature)) {
@@ -91,5 +91,5 @@ func VerifyWebhook(secrets [][]byte, header map[string][]string, now time.Time, 
 			}
 		}
 	}
-	return fmt.Errorf("%w: no signature fits: both sides need the same secret", inspection.ErrInvalid)
+	return fmt.Errorf("%w: no signature matches: both sides need the same secret", inspection.ErrInvalid)
 }

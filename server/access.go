@@ -31,13 +31,13 @@ func (g *accessService) CreateKey(ctx context.Context, r *assayv1.CreateKeyReque
 		return nil, g.srv.fail(ctx, "CreateKey", err)
 	}
 	return &assayv1.CreateKeyResponse{
-		Key: key, Addresses: g.srv.reachable(g.srv.GRPCAddr()), Http: g.srv.reachable(g.srv.HTTPAddr()), Ca: g.srv.trust(), Plain: !g.srv.cfg.Asks(g.srv.cfg.GRPCAddress),
+		Key: key, Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()), Http: g.srv.advertisedAddresses(g.srv.HTTPAddr()), Ca: g.srv.trustedCAs(), Plain: !g.srv.cfg.RequiresAuth(g.srv.cfg.GRPCAddress),
 	}, nil
 }
 
-// trust is by which certificates this node is known, as PEM. Empty: only its own machine reaches it, without TLS.
-func (s *Server) trust() string {
-	if !s.cfg.Asks(s.cfg.GRPCAddress) && !s.cfg.Asks(s.cfg.HTTPAddress) {
+// trustedCAs returns the CA certificates that verify this node, as PEM. It is empty for a node without TLS.
+func (s *Server) trustedCAs() string {
+	if !s.cfg.RequiresAuth(s.cfg.GRPCAddress) && !s.cfg.RequiresAuth(s.cfg.HTTPAddress) {
 		return ""
 	}
 	return string(s.deps.Certificates.Trust())
@@ -61,27 +61,27 @@ func (g *accessService) RevokeKey(ctx context.Context, r *assayv1.RevokeKeyReque
 	return &assayv1.RevokeKeyResponse{}, nil
 }
 
-// reachable returns host:port under which others call a listener, the best first: where it listens on all addresses,
-// the names in listen.hosts, then this machine's addresses, those of IPv4 where there are any.
-func (s *Server) reachable(address string) []string {
+// advertisedAddresses returns a listener's addresses for clients, in order of preference. For a wildcard listener these
+// are listen.hosts, then the machine's IPv4 addresses, or its IPv6 addresses if it has none.
+func (s *Server) advertisedAddresses(address string) []string {
 	host, port, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsUnspecified() {
 		return []string{address}
 	}
 	hosts := slices.Clone(s.cfg.Hosts)
-	all, _ := net.InterfaceAddrs() // without them the names are left, or the address itself
-	var ips, longer []string
+	all, _ := net.InterfaceAddrs() // on error, fall back to the names or the address itself
+	var ips, ipv6 []string
 	for _, a := range all {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil && prefix.Addr().IsGlobalUnicast() {
 			if ip := prefix.Addr().Unmap(); ip.Is4() {
 				ips = append(ips, ip.String())
 			} else {
-				longer = append(longer, ip.String())
+				ipv6 = append(ipv6, ip.String())
 			}
 		}
 	}
 	if len(ips) == 0 {
-		ips = longer
+		ips = ipv6
 	}
 	hosts = append(hosts, ips...)
 	if len(hosts) == 0 {
@@ -93,12 +93,11 @@ func (s *Server) reachable(address string) []string {
 	return hosts
 }
 
-// author is who said what is recorded: the name of his credential, and what he says himself where none was asked for,
-// or where another node passes on what was said there.
-func author(ctx context.Context, said string) string {
+// author returns the name for the audit trail: that of the credential, or the stated one for local callers and peers.
+func author(ctx context.Context, stated string) string {
 	switch who := access.Caller(ctx); who.Role {
 	case "", access.Local, access.Node:
-		return said
+		return stated
 	default:
 		return who.Name
 	}
@@ -133,7 +132,7 @@ func (g *accessService) Invite(ctx context.Context, _ *assayv1.InviteRequest) (*
 		return nil, g.srv.fail(ctx, "Invite", err)
 	}
 	key, expires := g.srv.deps.Access.Invite()
-	return &assayv1.InviteResponse{Key: key, Expires: proto.FromTime(expires), Addresses: g.srv.reachable(g.srv.GRPCAddr()), Ca: g.srv.trust()}, nil
+	return &assayv1.InviteResponse{Key: key, Expires: proto.FromTime(expires), Addresses: g.srv.advertisedAddresses(g.srv.GRPCAddr()), Ca: g.srv.trustedCAs()}, nil
 }
 
 func (g *accessService) JoinCluster(ctx context.Context, _ *assayv1.JoinClusterRequest) (*assayv1.JoinClusterResponse, error) {
@@ -144,6 +143,6 @@ func (g *accessService) JoinCluster(ctx context.Context, _ *assayv1.JoinClusterR
 	if err != nil {
 		return nil, g.srv.fail(ctx, "JoinCluster", err)
 	}
-	g.srv.log.InfoContext(ctx, "a new node gets what it needs to join the cluster", "peer", peerOf(ctx))
+	g.srv.log.InfoContext(ctx, "an invited node received the cluster's secrets", "peer", peerOf(ctx))
 	return &assayv1.JoinClusterResponse{Ca: a.CA, Keys: a.Keys, Cluster: a.Cluster, Join: a.Join, RecordUrl: a.RecordURL, RecordPassword: a.RecordPassword}, nil
 }

@@ -74,7 +74,7 @@ func openGuarded(t *testing.T) *guarded {
 	if g.keeper, err = certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, log); err != nil {
 		t.Fatal(err)
 	}
-	g.door = openWith(t, func(c *server.Config) { c.Closed, c.Pprof = true, true }, func(d *server.Deps) {
+	g.door = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
 	})
 	trusted := x509.NewCertPool()

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/access"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	"github.com/assay-vision/assay/server"
@@ -138,9 +139,9 @@ func TestAnonymousCallsAreBounded(t *testing.T) {
 
 type countedStatus struct{ calls atomic.Int64 }
 
-func (s *countedStatus) Status(context.Context) server.NodeStatus {
+func (s *countedStatus) Status(context.Context) inspection.NodeStatus {
 	s.calls.Add(1)
-	return server.NodeStatus{Ready: true}
+	return inspection.NodeStatus{Ready: true}
 }
 
 func TestProbesShareOneStatus(t *testing.T) {

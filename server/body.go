@@ -12,11 +12,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxBody bounds a message that comes as JSON, in bytes.
+// maxBody limits a JSON request body, in bytes.
 const maxBody = 4 << 20
 
-// withBody serves a call whose request stands in the body as JSON, but for an id, which stands in the path. fields are
-// those that it needs, for the error.
+// withBody serves a call with a JSON body and an optional id in the path. fields lists the required fields for the
+// error message.
 func withBody[T any, Q interface {
 	*T
 	pb.Message
@@ -42,7 +42,7 @@ func readBody(w http.ResponseWriter, r *http.Request, m pb.Message, fields strin
 		err = protojson.Unmarshal(body, m)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: the body is no JSON object with %s: %v", inspection.ErrInvalid, fields, err) //nolint:errorlint // told, not wrapped
+		return fmt.Errorf("%w: the body is not a JSON object with %s: %v", inspection.ErrInvalid, fields, err) //nolint:errorlint // only the message is wanted
 	}
 	id := r.PathValue("id")
 	if id == "" {
@@ -50,7 +50,7 @@ func readBody(w http.ResponseWriter, r *http.Request, m pb.Message, fields strin
 	}
 	field := m.ProtoReflect().Descriptor().Fields().ByName("id")
 	if m.ProtoReflect().Has(field) {
-		return fmt.Errorf("%w: the id stands in the path: leave it out of the body", inspection.ErrInvalid)
+		return fmt.Errorf("%w: the id is part of the path: leave it out of the body", inspection.ErrInvalid)
 	}
 	m.ProtoReflect().Set(field, protoreflect.ValueOfString(id))
 	return nil

@@ -5,10 +5,9 @@ import (
 	"sync"
 )
 
-// budget counts image bytes in flight over all streams. Bytes that are here are counted at once and may lift it over
-// its limit, by one message a stream at most; who received them waits until it is below again before it reads on. What
-// gRPC holds of messages that are not whole yet is not seen here: gRPC hands out whole ones alone.
-type budget struct {
+// byteBudget counts image bytes in flight over all streams. Received bytes count at once, so each stream may exceed the
+// limit by one message, and then stops reading until there is capacity. Partial messages inside gRPC are not counted.
+type byteBudget struct {
 	limit int64
 
 	mu    sync.Mutex
@@ -16,13 +15,13 @@ type budget struct {
 	below chan struct{} // closed when used is at or below limit
 }
 
-func newBudget(limit int64) *budget {
-	b := &budget{limit: limit, below: make(chan struct{})}
+func newByteBudget(limit int64) *byteBudget {
+	b := &byteBudget{limit: limit, below: make(chan struct{})}
 	close(b.below)
 	return b
 }
 
-func (b *budget) add(n int64) {
+func (b *byteBudget) add(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.used <= b.limit && b.used+n > b.limit {
@@ -31,7 +30,7 @@ func (b *budget) add(n int64) {
 	b.used += n
 }
 
-func (b *budget) sub(n int64) {
+func (b *byteBudget) sub(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.used > b.limit && b.used-n <= b.limit {
@@ -41,17 +40,17 @@ func (b *budget) sub(n int64) {
 }
 
 // inUse returns the bytes that are counted now.
-func (b *budget) inUse() int64 {
+func (b *byteBudget) inUse() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.used
 }
 
 // over reports whether more is in flight than the limit.
-func (b *budget) over() bool { return b.inUse() > b.limit }
+func (b *byteBudget) over() bool { return b.inUse() > b.limit }
 
 // wait returns when the budget is at or below its limit, or with an error when ctx ends.
-func (b *budget) wait(ctx context.Context) error {
+func (b *byteBudget) wait(ctx context.Context) error {
 	for {
 		b.mu.Lock()
 		over, below := b.used > b.limit, b.below

@@ -28,7 +28,7 @@ func (g *modelService) ListModels(context.Context, *assayv1.ListModelsRequest) (
 }
 
 func (g *modelService) GetModel(ctx context.Context, r *assayv1.GetModelRequest) (*assayv1.GetModelResponse, error) {
-	if err := named(r.GetName(), r.GetVersion()); err != nil {
+	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
 		return nil, g.srv.fail(ctx, "GetModel", err)
 	}
 	m, manifest, err := g.srv.deps.Catalog.Model(r.GetName(), r.GetVersion())
@@ -39,7 +39,7 @@ func (g *modelService) GetModel(ctx context.Context, r *assayv1.GetModelRequest)
 }
 
 func (g *modelService) ProfileModel(ctx context.Context, r *assayv1.ProfileModelRequest) (*assayv1.ProfileModelResponse, error) {
-	if err := named(r.GetName(), r.GetVersion()); err != nil {
+	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
 		return nil, g.srv.fail(ctx, "ProfileModel", err)
 	}
 	p, err := g.srv.deps.Catalog.ProfileModel(ctx, r.GetName(), r.GetVersion(), r.GetMeasure())
@@ -60,19 +60,19 @@ func (g *modelService) ProfileModel(ctx context.Context, r *assayv1.ProfileModel
 	return out, nil
 }
 
-func fromPoint(p ProfilePoint) *assayv1.ProfilePoint {
+func fromPoint(p inspection.ProfilePoint) *assayv1.ProfilePoint {
 	return &assayv1.ProfilePoint{
 		Variant: p.Variant, Threads: int32(p.Threads), Callers: int32(p.Callers), Batch: int32(p.Batch),
 		Median: durationpb.New(p.Median), P99: durationpb.New(p.P99), SamplesPerSecond: p.Rate, Runs: int32(p.Runs),
 	}
 }
 
-func fromEstimate(e RunEstimate) *assayv1.RunEstimate {
+func fromEstimate(e inspection.RunEstimate) *assayv1.RunEstimate {
 	return &assayv1.RunEstimate{Runs: int64(e.Runs), Mean: durationpb.New(e.Mean), P99: durationpb.New(e.P99)}
 }
 
-// named checks the name of a recipe or a model, and its version.
-func named(name, version string) error {
+// validateName checks the name of a recipe or a model, and its version.
+func validateName(name, version string) error {
 	if name == "" {
 		return fmt.Errorf("%w: name is empty", inspection.ErrInvalid)
 	}
@@ -82,7 +82,7 @@ func named(name, version string) error {
 	return inspection.ValidName("version", version)
 }
 
-func fromModel(m ModelStatus) *assayv1.Model {
+func fromModel(m inspection.ModelStatus) *assayv1.Model {
 	out := &assayv1.Model{
 		Ref: proto.FromModelRef(m.Ref), Task: m.Task, Description: m.Description, Labels: m.Labels, Decoder: m.Decoder,
 		Active: m.Active, State: fromModelState(m.State), Message: m.Message, Provider: m.Provider, ProvidersWanted: m.ProvidersWanted,
@@ -98,7 +98,7 @@ func fromModel(m ModelStatus) *assayv1.Model {
 	return out
 }
 
-func fromModelState(s ModelState) assayv1.ModelState {
+func fromModelState(s inspection.ModelState) assayv1.ModelState {
 	if _, ok := assayv1.ModelState_name[int32(s)]; !ok {
 		return assayv1.ModelState_MODEL_STATE_UNSPECIFIED
 	}
@@ -124,8 +124,8 @@ func (g *nodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 	}, nil
 }
 
-// status is the node's, with what only the door knows: that it is closing.
-func (s *Server) status(ctx context.Context) NodeStatus {
+// status returns the node's status, which is not ready while the server drains.
+func (s *Server) status(ctx context.Context) inspection.NodeStatus {
 	st := s.deps.Status.Status(ctx)
 	if s.isDraining() {
 		st.Ready = false

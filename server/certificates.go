@@ -12,17 +12,17 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Issuer makes certificates for callers, and replaces the node's own. certs.Manager says more of each.
+// Issuer issues client certificates and rotates the CA. See package certs for details.
 type Issuer interface {
-	// Shown returns the certificate that this node shows, as PEM.
+	// Shown returns the node's server certificate, as PEM.
 	Shown() []byte
-	// Issue makes a certificate and its private key, as PEM. life 0: it holds for 50 years. ErrInvalid.
+	// Issue makes a certificate and its private key, as PEM. A life of 0 means 50 years. ErrInvalid.
 	Issue(who access.Principal, life time.Duration, hosts ...string) (certPEM, keyPEM []byte, err error)
-	// Issued returns who got a certificate, the oldest first.
+	// Issued lists the issued certificates, oldest first.
 	Issued() []certs.Issued
-	// Revoke ends the certificate with a serial number, or all of a name. ErrNotFound.
+	// Revoke revokes the certificate with a serial number, or all of a name. ErrNotFound.
 	Revoke(which string) error
-	// ReplaceCA makes a new CA. The old one counts beside it for the time of overlap.
+	// ReplaceCA makes a new CA. The old one stays valid for overlap.
 	ReplaceCA(overlap time.Duration) error
 }
 
@@ -34,7 +34,7 @@ type certificateService struct {
 // certificates returns ErrRefused where the node has none.
 func (g *certificateService) certificates() (Certificates, error) {
 	if g.srv.deps.Certificates == nil {
-		return nil, fmt.Errorf("%w: only its own machine can call this node, and no certificate is needed there: set listen.grpc to an address that others reach", inspection.ErrRefused)
+		return nil, fmt.Errorf("%w: this node listens on loopback only and uses no certificates: set listen.grpc to an address that others reach", inspection.ErrRefused)
 	}
 	return g.srv.deps.Certificates, nil
 }
@@ -102,7 +102,7 @@ func (g *certificateService) ReplaceCA(ctx context.Context, r *assayv1.ReplaceCA
 	switch {
 	case err != nil:
 	case r.GetOverlap() == nil: // an empty request must not lock everybody out
-		err = fmt.Errorf("%w: overlap is not set: say how long the old CA counts beside the new one, or 0", inspection.ErrInvalid)
+		err = fmt.Errorf("%w: overlap is not set: set how long the old CA stays valid, or 0", inspection.ErrInvalid)
 	default:
 		err = c.ReplaceCA(r.GetOverlap().AsDuration())
 	}

@@ -39,8 +39,7 @@ func (s *Server) members(ctx context.Context) *assayv1.ListMembersResponse {
 	return resp
 }
 
-// peers returns the other nodes that a camera may turn to. Their order is another one each time, so that the cameras of
-// a node that dies do not all go to the same one.
+// peers returns a camera's failover addresses. They are shuffled to spread the cameras of a failed node.
 func (s *Server) peers() []string {
 	var peers []string
 	for _, m := range s.deps.Cluster.Members()[1:] {
@@ -52,7 +51,7 @@ func (s *Server) peers() []string {
 	return peers
 }
 
-// sameSet reports whether two lists hold the same, in whatever order.
+// sameSet reports whether two lists have the same elements in any order.
 func sameSet(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/server"
+	"github.com/assay-vision/assay/inspection"
 
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -19,17 +19,17 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 	if got := c.welcome.GetPeers(); len(got) != 0 {
 		t.Fatalf("got peers %q of a node alone", got)
 	}
-	self, b, e := server.Member{Name: "node-1", GRPC: "a:1"}, server.Member{Name: "b", GRPC: "b:1", Verified: true}, server.Member{Name: "c", GRPC: "c:1", Verified: true}
+	self, b, e := inspection.MemberStatus{Name: "node-1", GRPC: "a:1"}, inspection.MemberStatus{Name: "b", GRPC: "b:1", Verified: true}, inspection.MemberStatus{Name: "c", GRPC: "c:1", Verified: true}
 	draining := b
 	draining.Draining = true
 	for _, step := range []struct {
-		members []server.Member
+		members []inspection.MemberStatus
 		want    []string
 	}{
-		{[]server.Member{self, b, {Name: "impostor", GRPC: "x:1"}}, []string{"b:1"}},
-		{[]server.Member{self, b, e}, []string{"b:1", "c:1"}},
-		{[]server.Member{self, draining, e}, []string{"c:1"}},
-		{[]server.Member{self}, nil},
+		{[]inspection.MemberStatus{self, b, {Name: "impostor", GRPC: "x:1"}}, []string{"b:1"}},
+		{[]inspection.MemberStatus{self, b, e}, []string{"b:1", "c:1"}},
+		{[]inspection.MemberStatus{self, draining, e}, []string{"c:1"}},
+		{[]inspection.MemberStatus{self}, nil},
 	} {
 		d.members.set(step.members...)
 		d.members.set(step.members...) // says nothing new
@@ -43,8 +43,8 @@ func TestCamerasLearnOfOtherNodesOnTheirOpenStream(t *testing.T) {
 
 func TestListMembers(t *testing.T) {
 	d := open(t, nil)
-	d.members.set(server.Member{Name: "node-1", GRPC: "a:1", HTTP: "a:2", Version: "v", Heard: time.Now(), Load: server.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4 * time.Second}},
-		server.Member{Name: "b", Draining: true})
+	d.members.set(inspection.MemberStatus{Name: "node-1", GRPC: "a:1", HTTP: "a:2", Version: "v", Heard: time.Now(), Load: inspection.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4 * time.Second}},
+		inspection.MemberStatus{Name: "b", Draining: true})
 	resp, err := assayv1.NewClusterServiceClient(d.conn).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
 	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 || len(resp.Differences) != 1 || len(resp.Members[0].GetReady()) != 1 {
 		t.Fatalf("got %v, %v, want two members and a warning", resp, err)

@@ -42,7 +42,7 @@ func TestCode(t *testing.T) {
 		{context.DeadlineExceeded, codes.DeadlineExceeded, http.StatusGatewayTimeout, "out of time"},
 		{errors.New("anything else"), codes.Internal, 500, "see its log"},
 	} {
-		got := code(fmt.Errorf("while testing: %w", tc.err))
+		got := toClientError(fmt.Errorf("while testing: %w", tc.err))
 		if got.code != tc.code || got.http != tc.http || !strings.Contains(got.text, tc.text) {
 			t.Errorf("%v: got %v, want %v, %d, %q", tc.err, got, tc.code, tc.http, tc.text)
 		}
@@ -52,12 +52,12 @@ func TestCode(t *testing.T) {
 // What the operating system says stays inside, whatever it is wrapped in.
 func TestCodeNamesNoPath(t *testing.T) {
 	system := &fs.PathError{Op: "open", Path: "/var/lib/assay/images/1.jpg", Err: fs.ErrNotExist}
-	for _, o := range outcomes {
-		if got := code(fmt.Errorf("%w: %w", o.err, system)); strings.Contains(got.text, "/") || got.text == "" {
+	for _, o := range clientErrors {
+		if got := toClientError(fmt.Errorf("%w: %w", o.err, system)); strings.Contains(got.text, "/") || got.text == "" {
 			t.Errorf("%v: the client is told %q", o.err, got.text)
 		}
 	}
-	if got := code(system); strings.Contains(got.text, "/") {
+	if got := toClientError(system); strings.Contains(got.text, "/") {
 		t.Errorf("the client is told %q", got.text)
 	}
 }

@@ -12,22 +12,22 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Config says where the server listens and what clients may ask of it.
+// Config sets the server's addresses and limits.
 type Config struct {
 	Node        string // the node's name, as clients see it; required
 	GRPCAddress string // host:port for cameras, MES and the command line; port 0 takes a free one
 	Socket      string // path of a Unix socket on which gRPC is served too, for cameras on the same host; empty: none
-	Control     string // path of a Unix socket on which whoever may open it is an admin; empty: none
-	HTTPAddress string // host:port for probes, metrics, pictures and results; port 0 takes a free one
-	// names beside localhost by which clients ask for the HTTP side; other names are refused, addresses are not
-	Hosts  []string
-	Pprof  bool // serve Go's profiles under /debug/pprof/ of the HTTP side
-	Closed bool // ask for credentials on loopback too; false: only on addresses that other machines reach
+	Control     string // path of the admin Unix socket; empty: none
+	HTTPAddress string // host:port for probes, metrics, images and results; port 0 takes a free one
+	// allowed HTTP Host names besides localhost and IP addresses
+	Hosts      []string
+	Pprof      bool // serve Go's profiles under /debug/pprof/ of the HTTP side
+	AlwaysAuth bool // require credentials on loopback too
 
 	MaxFrameBytes int   // largest message of a camera's stream, in bytes; must be positive
 	MaxPixels     int64 // most pixels of an image, announced to cameras; the engine enforces it; must be positive
 	Credits       int   // frames that one stream may have without an answer; must be positive
-	// image bytes of whole frames held over all streams, beyond which streams are not read; at least MaxFrameBytes
+	// limit on image bytes held over all streams, beyond which reading pauses; at least MaxFrameBytes
 	InFlightBytes int64
 	MaxStreams    int // streams that one connection may have open; must be positive
 
@@ -38,7 +38,7 @@ type Config struct {
 // MaxMessageBytes is the largest message of every service but InspectionService, in bytes.
 const MaxMessageBytes = 4 << 20
 
-// Default is what we would deploy on one machine. Node is left to be set.
+// Default returns the settings for a single machine. The caller must set Node.
 func Default() Config {
 	return Config{
 		GRPCAddress: "127.0.0.1:7070", HTTPAddress: "127.0.0.1:7071",
@@ -70,7 +70,7 @@ func (c Config) Validate() error {
 	}
 	for _, name := range c.Hosts {
 		if name == "" || strings.ContainsAny(name, ":/* ") {
-			return invalid("Hosts: %q is no name: write it in listen.hosts without scheme, port or *, such as node1.plant", name)
+			return invalid("Hosts: %q is not a host name: write it in listen.hosts without scheme, port or *, such as node1.plant", name)
 		}
 	}
 	for _, a := range [...]struct{ name, address string }{{"GRPCAddress", c.GRPCAddress}, {"HTTPAddress", c.HTTPAddress}} {
@@ -81,28 +81,28 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Asks reports whether who calls at an address has to prove who he is, over TLS: wherever other machines reach it.
-// Names are looked up by others, so only one is trusted.
-func (c Config) Asks(address string) bool {
+// RequiresAuth reports whether a listen address requires TLS and a credential. Of host names only localhost counts as
+// loopback, because others depend on DNS.
+func (c Config) RequiresAuth(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
-	return c.Closed || host != "localhost" && !net.ParseIP(host).IsLoopback()
+	return c.AlwaysAuth || host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
-// listenSocket opens a Unix socket, which field of the configuration names, with a mode. A file that a node left behind
-// when it was killed is replaced; one on which somebody listens is not.
+// listenSocket opens a Unix socket. field names the setting for errors. A stale socket file is replaced, a live one is
+// not.
 func listenSocket(field, path string, mode os.FileMode) (net.Listener, error) {
 	lis, err := net.Listen("unix", path)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		if conn, dialErr := net.Dial("unix", path); dialErr == nil {
 			_ = conn.Close()
-			return nil, fmt.Errorf("listen on socket %s: somebody listens there: is another node running? Stop it, or give another path in %s", path, field)
+			return nil, fmt.Errorf("listen on socket %s: it is in use: is another node running? Stop it, or give another path in %s", path, field)
 		}
 		info, statErr := os.Lstat(path)
 		if statErr != nil || info.Mode().Type() != os.ModeSocket {
-			return nil, fmt.Errorf("listen on socket %s: there is a file that is no socket: remove it, or give another path in %s", path, field)
+			return nil, fmt.Errorf("listen on socket %s: the file is not a socket: remove it, or give another path in %s", path, field)
 		}
 		if err := os.Remove(path); err != nil {
-			return nil, fmt.Errorf("remove the socket that was left behind: %w", err)
+			return nil, fmt.Errorf("remove the stale socket: %w", err)
 		}
 		lis, err = net.Listen("unix", path)
 	}
@@ -110,7 +110,7 @@ func listenSocket(field, path string, mode os.FileMode) (net.Listener, error) {
 		return nil, fmt.Errorf("listen on the socket of %s: %w", field, err)
 	}
 	if err := os.Chmod(path, mode); err != nil {
-		return nil, errors.Join(fmt.Errorf("say who may use the socket: %w", err), lis.Close())
+		return nil, errors.Join(fmt.Errorf("set the socket's permissions: %w", err), lis.Close())
 	}
 	return lis, nil
 }

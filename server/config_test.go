@@ -40,12 +40,12 @@ func TestConfigValidate(t *testing.T) {
 		"127.0.0.1:0": false, "127.8.8.8:1": false, "[::1]:0": false, "localhost:0": false,
 		":7070": true, "0.0.0.0:0": true, "192.168.1.5:7071": true, "node.plant:7070": true,
 	} {
-		if got := good.Asks(address); got != want {
+		if got := good.RequiresAuth(address); got != want {
 			t.Errorf("%s asks who calls: got %v, want %v", address, got, want)
 		}
 	}
 	closed := good
-	if closed.Closed = true; !closed.Asks("127.0.0.1:0") {
+	if closed.AlwaysAuth = true; !closed.RequiresAuth("127.0.0.1:0") {
 		t.Error("a closed server lets everybody in on loopback")
 	}
 }

@@ -31,7 +31,7 @@ func (g *partService) ListDeliveries(ctx context.Context, _ *assayv1.ListDeliver
 func (g *partService) Replay(ctx context.Context, r *assayv1.ReplayRequest) (*assayv1.ReplayResponse, error) {
 	err := proto.ValidTime("from", r.GetFrom())
 	if err == nil && r.GetFrom() == nil {
-		err = fmt.Errorf("%w: from is missing: say from when on parts are sent again", inspection.ErrInvalid)
+		err = fmt.Errorf("%w: from is missing: give the start time of the replay", inspection.ErrInvalid)
 	}
 	if err == nil {
 		err = g.srv.deps.Deliveries.Replay(ctx, r.GetName(), proto.ToTime(r.GetFrom()))

@@ -10,8 +10,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxWords is how many words one call may bring.
-const maxWords = 1000
+// maxDispositions limits the dispositions in one call.
+const maxDispositions = 1000
 
 func (g *resultService) Dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assayv1.DisposeResponse, error) {
 	resp, err := g.srv.dispose(ctx, r)
@@ -27,21 +27,21 @@ func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assay
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	words, err := wordsOf(ctx, r.GetOperator(), r.GetWords())
+	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetWords())
 	if err != nil {
 		return nil, err
 	}
-	res, err := s.deps.Results.Dispose(ctx, id, words...)
+	res, err := s.deps.Results.Dispose(ctx, id, dispositions...)
 	if err != nil {
-		return nil, fmt.Errorf("words on result %s: %w", id, err)
+		return nil, fmt.Errorf("dispositions on result %s: %w", id, err)
 	}
 	return &assayv1.DisposeResponse{Result: s.result(res)}, nil
 }
 
-// wordsOf reads the words of one person.
-func wordsOf(ctx context.Context, operator string, words []*assayv1.Word) ([]inspection.Disposition, error) {
-	if n := len(words); n == 0 || n > maxWords {
-		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, maxWords)
+// parseDispositions converts a request's dispositions and checks their author.
+func parseDispositions(ctx context.Context, operator string, dispositions []*assayv1.Word) ([]inspection.Disposition, error) {
+	if n := len(dispositions); n == 0 || n > maxDispositions {
+		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, maxDispositions)
 	}
 	stated := inspection.CleanName(operator) // a badge is scanned like a serial
 	by := inspection.CleanName(author(ctx, stated))
@@ -50,7 +50,7 @@ func wordsOf(ctx context.Context, operator string, words []*assayv1.Word) ([]ins
 		return nil, fmt.Errorf("%w: operator is %q, but the credential is that of %q: let the author send it, or leave operator out to decide as %[3]q",
 			inspection.ErrForbidden, stated, by)
 	}
-	return proto.ToWords(by, words), nil
+	return proto.ToDispositions(by, dispositions), nil
 }
 
 // handleDispose reads {operator, words: [{id, kind, ...}]}, the fields of DisposeRequest without the result's id.

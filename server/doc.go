@@ -1,7 +1,10 @@
-// Package server is the front door of a node: gRPC for cameras, MES and the command line, and plain HTTP for probes,
-// metrics, pictures and results. It checks what comes in, resolves a frame's recipe once, hands the job to the desk,
-// and turns errors into codes in one place.
+// Package server is a node's API: gRPC for cameras, the MES and the command line, and HTTP for REST, probes, metrics
+// and images. It authenticates and validates requests, resolves each frame's recipe once, passes the job to package
+// custody, and maps errors to status codes.
 //
-// It decides nothing: it does not judge, keep time, fall back or record, and it does not know who does. What it needs
-// of the others are the small interfaces in deps.go, which package node fills in.
+// It does not judge, enforce deadlines or record. It reaches the packages that do through the interfaces in deps.go,
+// which package node supplies.
+//
+// The server declares no records of its own. A record that goes to the wire is a domain type: one of package
+// inspection, or of package access if it describes a credential. So no package but node imports server (ADR 0040).
 package server

@@ -117,7 +117,7 @@ type catalog struct {
 	template []byte // of pcb; nil: no picture at all
 }
 
-func (c *catalog) recipes() []server.RecipeStatus {
+func (c *catalog) recipes() []inspection.RecipeStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	recipe := func(name string) *inspection.Recipe {
@@ -130,7 +130,7 @@ func (c *catalog) recipes() []server.RecipeStatus {
 		}
 	}
 	ref := inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}
-	return []server.RecipeStatus{
+	return []inspection.RecipeStatus{
 		{Recipe: recipe("pcb"), Model: ref, Ready: c.ready, Imported: time.Unix(1000, 0)},
 		{Recipe: recipe("cold"), Message: "model is loading"},
 	}
@@ -144,7 +144,7 @@ func (c *catalog) setReady(ready bool) {
 
 func (c *catalog) Problems() []string { return []string{"y.yaml: not taken"} }
 
-func (c *catalog) Recipes() []server.RecipeStatus { return c.recipes() }
+func (c *catalog) Recipes() []inspection.RecipeStatus { return c.recipes() }
 
 func (c *catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
 	for _, r := range c.recipes() {
@@ -158,13 +158,13 @@ func (c *catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 	return nil, inspection.ModelRef{}, fmt.Errorf("%w %q", inspection.ErrUnknownRecipe, name)
 }
 
-func (c *catalog) Recipe(_ context.Context, name string, revision int) (server.RecipeStatus, string, error) {
+func (c *catalog) Recipe(_ context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
 	for _, r := range c.recipes() {
 		if r.Recipe.Name == name && (revision == 0 || revision == 3) {
 			return r, "name: " + name + "\n", nil
 		}
 	}
-	return server.RecipeStatus{}, "", inspection.ErrNotFound
+	return inspection.RecipeStatus{}, "", inspection.ErrNotFound
 }
 
 func (c *catalog) Template(_ context.Context, name string, revision int, key string) (inspection.Template, error) {
@@ -174,32 +174,32 @@ func (c *catalog) Template(_ context.Context, name string, revision int, key str
 	return inspection.Template{Key: key, Format: inspection.FormatPNG, Data: append([]byte{}, cmp.Or(string(c.template), "picture")...), Digest: "abc"}, nil
 }
 
-func (c *catalog) Models() []server.ModelStatus {
-	return []server.ModelStatus{{
+func (c *catalog) Models() []inspection.ModelStatus {
+	return []inspection.ModelStatus{{
 		Ref: inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}, Task: "detect", Labels: []string{"open", "short"},
-		Inputs:     []server.ModelInput{{Name: "pair", Layout: "NCHW", Type: "float32", Width: 640, Height: 640, Channels: 3}},
-		BatchSizes: []int{1, 4}, Active: true, State: server.ModelReady, Provider: "cpu", ProvidersWanted: []string{"cuda", "cpu"},
+		Inputs:     []inspection.ModelInput{{Name: "pair", Layout: "NCHW", Type: "float32", Width: 640, Height: 640, Channels: 3}},
+		BatchSizes: []int{1, 4}, Active: true, State: inspection.ModelReady, Provider: "cpu", ProvidersWanted: []string{"cuda", "cpu"},
 	}}
 }
 
-func (c *catalog) Model(name, version string) (server.ModelStatus, string, error) {
+func (c *catalog) Model(name, version string) (inspection.ModelStatus, string, error) {
 	if m := c.Models()[0]; name == m.Ref.Name && (version == "" || version == m.Ref.Version) {
 		return m, "task: detect\n", nil
 	}
-	return server.ModelStatus{}, "", inspection.ErrUnknownModel
+	return inspection.ModelStatus{}, "", inspection.ErrUnknownModel
 }
 
-func (c *catalog) ProfileModel(_ context.Context, name, version string, again bool) (server.ModelProfile, error) {
+func (c *catalog) ProfileModel(_ context.Context, name, version string, again bool) (inspection.ModelProfile, error) {
 	m, _, err := c.Model(name, version)
 	if err != nil {
-		return server.ModelProfile{}, err
+		return inspection.ModelProfile{}, err
 	}
-	one := server.ProfilePoint{Variant: "default", Threads: 1, Callers: 2, Batch: 1, Median: 20 * time.Millisecond, P99: 30 * time.Millisecond, Rate: 100, Runs: 7}
-	all := server.ProfilePoint{Variant: "default", Threads: 2, Callers: 1, Batch: 1, Median: 11 * time.Millisecond, P99: 12 * time.Millisecond, Rate: 91, Runs: 8}
-	p := server.ModelProfile{
-		Model: m.Ref, Device: "cpu", Surface: []server.ProfilePoint{one, all}, Throughput: one, Measured: time.Unix(1000, 0), Took: 2 * time.Second,
+	one := inspection.ProfilePoint{Variant: "default", Threads: 1, Callers: 2, Batch: 1, Median: 20 * time.Millisecond, P99: 30 * time.Millisecond, Rate: 100, Runs: 7}
+	all := inspection.ProfilePoint{Variant: "default", Threads: 2, Callers: 1, Batch: 1, Median: 11 * time.Millisecond, P99: 12 * time.Millisecond, Rate: 91, Runs: 8}
+	p := inspection.ModelProfile{
+		Model: m.Ref, Device: "cpu", Surface: []inspection.ProfilePoint{one, all}, Throughput: one, Measured: time.Unix(1000, 0), Took: 2 * time.Second,
 		Cached: !again, Complete: true, Loaded: true, DriftRatio: 1.3, Drifted: true,
-		Narrow: server.RunEstimate{Runs: 9, Mean: 26 * time.Millisecond, P99: 40 * time.Millisecond},
+		Narrow: inspection.RunEstimate{Runs: 9, Mean: 26 * time.Millisecond, P99: 40 * time.Millisecond},
 	}
 	if again {
 		p.Idle, p.Waits = &all, true
@@ -301,18 +301,18 @@ func (p pictures) Open(_ context.Context, id inspection.ResultID) (io.ReadSeekCl
 }
 
 // nodeStatus is what the node would say.
-type nodeStatus struct{ server.NodeStatus }
+type nodeStatus struct{ inspection.NodeStatus }
 
-func (s *nodeStatus) Status(context.Context) server.NodeStatus { return s.NodeStatus }
+func (s *nodeStatus) Status(context.Context) inspection.NodeStatus { return s.NodeStatus }
 
 // members are the nodes of a cluster, of which the first is the server's.
 type members struct {
 	mu      sync.Mutex
-	all     []server.Member
+	all     []inspection.MemberStatus
 	changed chan struct{}
 }
 
-func (m *members) Members() []server.Member {
+func (m *members) Members() []inspection.MemberStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.all
@@ -329,12 +329,12 @@ func (m *members) Changed() <-chan struct{} {
 }
 
 func (m *members) Warnings() []string { return []string{"nobody answers"} }
-func (m *members) Admission() (server.Admission, error) {
-	return server.Admission{CA: []byte("CA"), Cluster: "assay", Join: []string{"127.0.0.1:7072"}}, nil
+func (m *members) Admission() (inspection.JoinSecrets, error) {
+	return inspection.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Join: []string{"127.0.0.1:7072"}}, nil
 }
 
 // set changes who is there.
-func (m *members) set(all ...server.Member) {
+func (m *members) set(all ...inspection.MemberStatus) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.all = all
@@ -396,8 +396,8 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 	t.Helper()
 	d := &door{
 		desk: &desk{}, catalog: &catalog{ready: true}, versions: &versions{}, results: &results{}, images: pictures{}, reg: prometheus.NewRegistry(),
-		log: &logged{}, status: &nodeStatus{server.NodeStatus{Version: "test", Ready: true}},
-		members: &members{all: []server.Member{{Name: "node-1"}}, changed: make(chan struct{})}, orders: &orders{changed: make(chan struct{})},
+		log: &logged{}, status: &nodeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
+		members: &members{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})}, orders: &orders{changed: make(chan struct{})},
 	}
 	cfg := server.Default()
 	cfg.Node, cfg.GRPCAddress, cfg.HTTPAddress, cfg.PollInterval = "node-1", "127.0.0.1:0", "127.0.0.1:0", time.Millisecond

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/access"
 )
 
-// healthRecipe is what the name of a recipe's health service begins with.
+// healthRecipe is the prefix of a recipe's health service name.
 const healthRecipe = "recipe/"
 
 // healthService answers grpc.health.v1: the service "" is the node, "recipe/<name>" is SERVING only while that recipe's
@@ -24,7 +24,7 @@ type healthService struct {
 }
 
 func (g *healthService) Check(ctx context.Context, r *healthgrpc.HealthCheckRequest) (*healthgrpc.HealthCheckResponse, error) {
-	if err := ofNodeAlone(ctx, r.GetService()); err != nil {
+	if err := authorizeHealth(ctx, r.GetService()); err != nil {
 		return nil, g.srv.fail(ctx, "Check", err)
 	}
 	st := g.srv.health(ctx, r.GetService())
@@ -45,7 +45,7 @@ func (g *healthService) List(ctx context.Context, _ *healthgrpc.HealthListReques
 
 // Watch sends the state now and each time that it changes.
 func (g *healthService) Watch(r *healthgrpc.HealthCheckRequest, stream grpc.ServerStreamingServer[healthgrpc.HealthCheckResponse]) error {
-	if err := ofNodeAlone(stream.Context(), r.GetService()); err != nil {
+	if err := authorizeHealth(stream.Context(), r.GetService()); err != nil {
 		return g.srv.fail(stream.Context(), "Watch", err)
 	}
 	tick := time.NewTicker(g.srv.cfg.PollInterval)
@@ -71,8 +71,8 @@ func (g *healthService) Watch(r *healthgrpc.HealthCheckRequest, stream grpc.Serv
 	}
 }
 
-// ofNodeAlone lets anybody ask for the node's own health, and those who may know more for that of its recipes.
-func ofNodeAlone(ctx context.Context, service string) error {
+// authorizeHealth lets anybody query the node's health. Recipe health requires the Observe right.
+func authorizeHealth(ctx context.Context, service string) error {
 	if service == "" {
 		return nil
 	}
@@ -101,7 +101,7 @@ const statusTimeout = 10 * time.Second
 
 // readiness caches whether the node is ready. The status behind it reads the database and all metrics.
 type readiness struct {
-	turn  chan struct{} // a lock that a cancelled call can stop waiting for
+	lock  chan struct{} // a lock that a cancelled call can stop waiting for
 	at    time.Time
 	ready bool
 }
@@ -110,8 +110,8 @@ type readiness struct {
 func (s *Server) ready(ctx context.Context) bool {
 	r := &s.readiness
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.lock <- struct{}{}:
+		defer func() { <-r.lock }()
 	case <-ctx.Done():
 		return false
 	}

@@ -11,22 +11,21 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// onlyKnownHosts refuses requests that ask for a host that this node is not called by. A page on the internet can let
-// its own name point to this node's address (DNS rebinding). The browser then takes the node for that page's server,
-// and lets the page read and act: only the Host header still tells.
+// onlyKnownHosts rejects unknown Host headers to prevent DNS rebinding: a web page can point its own name at this node,
+// and the browser then treats the node as same-origin.
 func onlyKnownHosts(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !knownHost(hosts, r.Host) {
-			writeError(w, http.StatusMisdirectedRequest, outcome{code: codes.PermissionDenied, text: fmt.Sprintf(
-				"this node is not called %q: ask for its address or localhost, or add the name to listen.hosts", r.Host)})
+			writeError(w, http.StatusMisdirectedRequest, clientError{code: codes.PermissionDenied, text: fmt.Sprintf(
+				"unknown host name %q: use the node's address or localhost, or add the name to listen.hosts", r.Host)})
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// knownHost reports whether a Host header names this node: by an address, which no page's name can be, as localhost, or
-// by one of hosts. Without the header (HTTP/1.0) it is no browser that asks.
+// knownHost accepts IP addresses, which cannot be rebound, localhost, and the names in hosts. A request without the
+// header (HTTP/1.0) is not from a browser.
 func knownHost(hosts []string, header string) bool {
 	if header == "" {
 		return true

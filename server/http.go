@@ -23,7 +23,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// routes is the HTTP side, with the patterns that it knows. Whatever is added to it is served to known hosts alone.
+// routes returns the HTTP handler and its patterns. The Host check covers every route.
 func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux := &router{srv: s, mux: http.NewServeMux()}
 	mux.HandleFunc("GET /healthz", s.handleHealthz)
@@ -35,54 +35,54 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
 	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s, "operator and words", s.handleDispose))
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) { s.writeMessage(w, r, s.members(r.Context())) })
-	s.routePeople(mux)
+	s.routeSessions(mux)
 	s.routeParts(mux)
 	s.routeJobs(mux)
 	s.routeRecipes(mux)
 	s.routeViews(mux)
 	s.routeVersions(mux)
 	if s.deps.Page != nil {
-		mux.Handle("GET /", underPolicy(s.deps.Page))
-		mux.Handle("GET /v1/", http.NotFoundHandler()) // what is not there is no page
+		mux.Handle("GET /", withPagePolicy(s.deps.Page))
+		mux.Handle("GET /v1/", http.NotFoundHandler()) // unknown API paths must not serve the page
 	}
 	if s.cfg.Pprof {
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index) // and every profile that has a name
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
-	// Pages that a browser shows must not act on a node that it can reach, or for who is logged in there.
+	// CSRF protection: foreign pages must not act on a reachable node, or use a session.
 	known := onlyKnownHosts(s.cfg.Hosts, http.NewCrossOriginProtection().Handler(mux.mux))
 	known = s.guardHTTP(s.meterHTTP(s.refuseProxied(known)))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
-		h.Set("X-Content-Type-Options", "nosniff") // what a camera sent is never run as anything
+		h.Set("X-Content-Type-Options", "nosniff") // bytes from a camera must never be executed
 		h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'; sandbox")
 		h.Set("Cache-Control", "no-store")
 		known.ServeHTTP(w, r)
 	}), mux.patterns
 }
 
-// pagePolicy lets the page load what this node serves, and nothing that stands in the text of the page itself: whatever
-// a camera or a person wrote stays text.
+// pagePolicy allows only same-origin resources and no inline code, so text from cameras and operators is never
+// executed.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-func underPolicy(page http.Handler) http.Handler {
+func withPagePolicy(page http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", pagePolicy)
 		page.ServeHTTP(w, r)
 	})
 }
 
-// handleHealthz: the process is alive. Whether it is of use is readyz's word.
+// handleHealthz is the liveness probe.
 func (s *Server) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = w.Write([]byte("ok\n"))
 }
 
-// handleReadyz: 200 while frames that are taken are judged and recorded, else 503, both with the reasons and the
-// warnings for who may know them.
+// handleReadyz is the readiness probe: 200 while frames are judged and recorded, else 503. Callers with the Observe
+// right also get reasons and warnings.
 func (s *Server) handleReadyz(w http.ResponseWriter, r *http.Request) {
-	var st NodeStatus
+	var st inspection.NodeStatus
 	if access.Caller(r.Context()).Role.May(access.Observe) {
 		st = s.status(r.Context())
 	} else {
@@ -168,7 +168,7 @@ func (s *Server) openImage(ctx context.Context, id inspection.ResultID) (io.Read
 	}
 	content, info, err := s.deps.Images.Open(ctx, id)
 	if errors.Is(err, inspection.ErrNotFound) && info.State == inspection.ImageShed {
-		err = errGivenUp
+		err = errImageDiscarded
 	}
 	if err != nil {
 		return nil, info, fmt.Errorf("image of result %s: %w", id, err)
@@ -177,12 +177,12 @@ func (s *Server) openImage(ctx context.Context, id inspection.ResultID) (io.Read
 }
 
 func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
-	contentType, ending := "application/octet-stream", "raw"
+	contentType, extension := "application/octet-stream", "raw"
 	switch info.Format {
 	case inspection.FormatJPEG:
-		contentType, ending = "image/jpeg", "jpg"
+		contentType, extension = "image/jpeg", "jpg"
 	case inspection.FormatPNG:
-		contentType, ending = "image/png", "png"
+		contentType, extension = "image/png", "png"
 	case inspection.FormatUnknown: // an image that could not be read, kept all the same
 	case inspection.FormatRaw:
 		h.Set("X-Image-Width", strconv.Itoa(info.Width))
@@ -191,15 +191,14 @@ func imageHeader(h http.Header, name string, info inspection.ImageInfo) {
 		h.Set("X-Image-Pixel-Format", fmt.Sprintf("0x%08X", uint32(info.PixelFormat))) // PFNC
 	}
 	h.Set("Content-Type", contentType)
-	h.Set("Content-Disposition", fmt.Sprintf("inline; filename=%q", name+"."+ending))
+	h.Set("Content-Disposition", fmt.Sprintf("inline; filename=%q", name+"."+extension))
 	if info.SHA256 != "" {
 		h.Set("ETag", `"`+strings.ToLower(info.SHA256)+`"`)
 	}
 	h.Set("Cache-Control", "private, max-age=31536000, immutable") // a name always means the same bytes
 }
 
-// handleHeatmap sends the picture of a result's first heatmap. What it covers, and which scores its grey values stand
-// for, is in its headers.
+// handleHeatmap sends a result's first heatmap as PNG, with its area and score range in headers.
 func (s *Server) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 	id := inspection.ResultID(r.PathValue("id"))
 	if err := validID(id); err != nil {
@@ -222,7 +221,7 @@ func (s *Server) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Heatmap-High", strconv.FormatFloat(m.High, 'g', -1, 64))
 	h.Set("Content-Type", "image/png")
 	h.Set("Content-Disposition", fmt.Sprintf("inline; filename=%q", string(id)+".heatmap.png"))
-	h.Set("Cache-Control", "private, max-age=31536000, immutable") // judgements are only ever added behind it
+	h.Set("Cache-Control", "private, max-age=31536000, immutable") // judgements are append-only
 	_, _ = w.Write(m.PNG)
 }
 
@@ -244,7 +243,7 @@ func (s *Server) writeMessageAs(w http.ResponseWriter, r *http.Request, httpStat
 
 // failHTTP answers with an error as google.rpc.Status is written in JSON.
 func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, err error) {
-	o := code(err)
+	o := toClientError(err)
 	if o.http >= http.StatusInternalServerError {
 		s.logFault(r.Context(), o, r.Method+" "+r.URL.Path, err)
 	}
@@ -254,7 +253,7 @@ func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, err error) {
 	writeError(w, o.http, o)
 }
 
-func writeError(w http.ResponseWriter, httpStatus int, o outcome) {
+func writeError(w http.ResponseWriter, httpStatus int, o clientError) {
 	writeJSON(w, httpStatus, struct {
 		Code    int    `json:"code"`
 		Message string `json:"message"`

@@ -59,7 +59,7 @@ func TestProbes(t *testing.T) {
 	if want := `{"ready":true,"reasons":[],"warnings":["model pcb-pair: cuda is missing, it runs on cpu"]}` + "\n"; resp.StatusCode != 200 || body != want {
 		t.Errorf("readyz: got %d %s, want 200 %s", resp.StatusCode, body, want)
 	}
-	d.status.NodeStatus = server.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
+	d.status.NodeStatus = inspection.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
 	resp, body = d.get(t, "/readyz")
 	if want := `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"; resp.StatusCode != 503 || body != want {
 		t.Errorf("readyz: got %d %s, want 503 %s", resp.StatusCode, body, want)

@@ -39,13 +39,13 @@ func (g *inspectionService) Inspect(rpc grpc.BidiStreamingServer[assayv1.Inspect
 	s.tasks.Go(func() { ended <- s.guard(st.ctx, "Inspect", st.receive) })
 	err := st.send(ended)
 	var who inspection.FrameKey
-	if st.greeted.Load() { // before that the receiver may still be writing it
+	if st.gotHello.Load() { // before that the receiver may still be writing it
 		who = st.key
 	}
 	switch c := status.Code(err); c {
 	case codes.InvalidArgument, codes.FailedPrecondition, codes.ResourceExhausted, codes.Internal:
 		s.metrics.protocols.WithLabelValues(c.String()).Inc()
-		s.log.Warn("camera stream ended for what it sent", "line", who.Line, "station", who.Station, "camera", who.Camera, "err", err)
+		s.log.Warn("camera stream ended with a protocol error", "line", who.Line, "station", who.Station, "camera", who.Camera, "err", err)
 	default:
 		s.log.Info("camera stream closed", "line", who.Line, "station", who.Station, "camera", who.Camera, "code", c.String())
 	}
@@ -54,7 +54,7 @@ func (g *inspectionService) Inspect(rpc grpc.BidiStreamingServer[assayv1.Inspect
 
 // receive reads until the camera is done (nil), the stream breaks, or the camera breaks the protocol (a status).
 func (st *stream) receive() error {
-	if err := st.hello(); err != nil || st.camera == nil { // nil: it hung up without a word
+	if err := st.hello(); err != nil || st.camera == nil { // nil: closed before Hello
 		return err
 	}
 	st.srv.streams.Add(1)
@@ -91,8 +91,8 @@ func (st *stream) receive() error {
 	}
 }
 
-// receiveError is nil when the camera is done. gRPC itself has told the camera what else went wrong: RESOURCE_EXHAUSTED
-// for a message over the limit, INTERNAL for one that cannot be read.
+// receiveError is nil when the camera is done. gRPC has already reported other errors to it: RESOURCE_EXHAUSTED for a
+// message over the limit, INTERNAL for one that cannot be read.
 func receiveError(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
@@ -100,7 +100,7 @@ func receiveError(err error) error {
 	return err
 }
 
-// hello takes the first message and answers it with the node's terms.
+// hello reads the first message and replies with Welcome.
 func (st *stream) hello() error {
 	var up proto.Upstream
 	if err := st.rpc.RecvMsg(&up); err != nil {
@@ -109,7 +109,7 @@ func (st *stream) hello() error {
 	up.Image.Release()
 	h := up.Msg.GetHello()
 	if h == nil {
-		return status.Error(codes.InvalidArgument, "the first message is not hello: say who is calling before any frame")
+		return status.Error(codes.InvalidArgument, "the first message is not hello: send it before any frame")
 	}
 	st.key, st.recipe = proto.HelloKey(h), inspection.CleanName(h.GetRecipe())
 	st.key.CleanNames()
@@ -122,43 +122,43 @@ func (st *stream) hello() error {
 	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
 		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
 	}
-	st.greeted.Store(true)
+	st.gotHello.Store(true)
 	st.srv.log.Info("camera stream opened", "line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "client", h.Client)
 	host, _, _ := net.SplitHostPort(peerOf(st.ctx)) // a Unix socket has none
 	st.camera = st.srv.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
-	if session, host := st.camera.Namesake(); session != "" {
+	if session, host := st.camera.Duplicate(); session != "" {
 		st.srv.log.Warn("two clients are connected under one camera's name: give each camera its own, and stop a client that was left behind",
 			"line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "peer", peerOf(st.ctx),
 			"other_session", session, "other_peer", host)
 	}
-	told := told{changed: st.srv.deps.Cluster.Changed(), peers: st.srv.peers(), recording: st.srv.deps.Recording()}
+	lastSent := sentState{peersChanged: st.srv.deps.Cluster.Changed(), peers: st.srv.peers(), recording: st.srv.deps.Recording()}
 	if st.recipe == "" {
-		told.ordered, told.recipe = st.srv.deps.JobOrders.Changed(), st.order().Recipe
+		lastSent.orderChanged, lastSent.recipe = st.srv.deps.JobOrders.Changed(), st.order().Recipe
 	}
-	st.put(st.welcome(told))
-	st.srv.tasks.Go(func() { st.guard(func() { st.live(told) }) })
+	st.put(st.welcome(lastSent))
+	st.srv.tasks.Go(func() { st.guard(func() { st.sendUpdates(lastSent) }) })
 	return nil
 }
 
-// welcome states the node's terms as they are now, with the other nodes for a camera to turn to.
-func (st *stream) welcome(told told) outgoing {
+// welcome returns the node's current limits, recipes and failover addresses.
+func (st *stream) welcome(lastSent sentState) outgoing {
 	s := st.srv
 	w := &assayv1.Welcome{
 		Node: s.cfg.Node, MaxMessageBytes: uint64(s.cfg.MaxFrameBytes), MaxPixels: uint64(s.cfg.MaxPixels),
-		Credits: uint32(s.cfg.Credits), Peers: told.peers, AliveEvery: durationpb.New(aliveEvery),
-		CannotRecord: told.recording.DiskRefuses, DatabaseAway: told.recording.DatabaseAway,
+		Credits: uint32(s.cfg.Credits), Peers: lastSent.peers, AliveEvery: durationpb.New(heartbeatInterval),
+		CannotRecord: lastSent.recording.DiskFailing, DatabaseAway: lastSent.recording.DatabaseAway,
 	}
 	for _, r := range s.deps.Catalog.Recipes() {
 		w.Recipes = append(w.Recipes, termsOf(r))
 	}
-	if told.ordered != nil {
-		w.Assigned = st.assigned(told.recipe)
+	if lastSent.orderChanged != nil {
+		w.Assigned = st.assigned(lastSent.recipe)
 	}
 	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeTerms) int { return cmp.Compare(a.Name, b.Name) })
 	return outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}}}
 }
 
-func termsOf(r RecipeStatus) *assayv1.RecipeTerms {
+func termsOf(r inspection.RecipeStatus) *assayv1.RecipeTerms {
 	return &assayv1.RecipeTerms{
 		Name: r.Recipe.Name, Recipe: proto.FromRecipeRef(r.Recipe.Ref()), Fallback: proto.FromVerdict(r.Recipe.Fallback),
 		Budget: proto.FromDuration(r.Recipe.Budget), Ready: r.Ready,
@@ -198,13 +198,13 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	return job, nil
 }
 
-// inspect returns the desk's answer to a job, or one that says what is wrong. False: nobody waits for it.
+// inspect returns the answer to a job, or a refusal. It returns false if the stream has ended.
 func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer, bool) {
 	f, recipe := &job.Frame, job.Recipe
 	if refused != nil {
 		return st.srv.refusal(f.Key, nil, refused), true
 	}
-	f.Image = st.srv.sized(f.Image)
+	f.Image = st.srv.withHeaderSize(f.Image)
 	if f.Simulated {
 		job.Class = inspection.ClassBulk
 	}
@@ -225,10 +225,10 @@ func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer,
 	return st.srv.refusal(f.Key, recipe, err), true
 }
 
-// refusal is the answer to a frame that the desk could not take: nothing was recorded, and the verdict is the recipe's
+// refusal is the answer to a frame that was not accepted: nothing was recorded, and the verdict is the recipe's
 // fallback where there is a recipe.
 func (s *Server) refusal(key inspection.FrameKey, recipe *inspection.Recipe, err error) inspection.Answer {
-	o := code(err)
+	o := toClientError(err)
 	if o.code == codes.Internal {
 		s.logFault(context.Background(), o, "frame "+key.String(), err)
 	}

@@ -10,7 +10,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxOrders is how many job orders of a station are told, the latest ones.
+// maxOrders limits how many earlier job orders are returned.
 const maxOrders = 100
 
 type jobService struct {
@@ -40,7 +40,7 @@ func (s *Server) job(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.Ge
 	if err := at.Validate(); err != nil {
 		return nil, err
 	}
-	if _, err := ownLines(ctx, []string{at.Line}); err != nil {
+	if _, err := allowedLines(ctx, []string{at.Line}); err != nil {
 		return nil, err
 	}
 	all, err := s.deps.JobOrders.OrdersOf(ctx, at.Line, at.Station, maxOrders+1)
@@ -62,10 +62,10 @@ func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from stri
 	o.CleanNames()
 	err := o.Validate()
 	if err == nil {
-		err = noted(o.By, "")
+		err = validateAuthor(o.By, "")
 	}
 	if err == nil {
-		_, err = ownLines(ctx, []string{o.Line})
+		_, err = allowedLines(ctx, []string{o.Line})
 	}
 	if err != nil {
 		return nil, err
@@ -84,7 +84,8 @@ func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from stri
 	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
 }
 
-// routeJobs adds the REST twins of JobService. Line and station are parameters, because a name may hold any character.
+// routeJobs adds the REST endpoints of JobService. Line and station are parameters, because a name may hold any
+// character.
 func (s *Server) routeJobs(mux *router) {
 	mux.HandleFunc("GET /v1/job", func(w http.ResponseWriter, r *http.Request) {
 		req := &assayv1.GetJobRequest{}
@@ -101,7 +102,7 @@ func (s *Server) routeJobs(mux *router) {
 	})
 	mux.Handle("PUT /v1/job", withBody(s, "lot, work_order, product, recipe, expected and by", func(r *http.Request, body *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
 		if body.GetLine() != "" || body.GetStation() != "" {
-			return nil, fmt.Errorf("%w: line and station are parameters of the address: leave them out of the body", inspection.ErrInvalid)
+			return nil, fmt.Errorf("%w: line and station are query parameters: leave them out of the body", inspection.ErrInvalid)
 		}
 		if err := readQuery(r.URL.RawQuery, map[string]func(string) error{"line": textField(&body.Line), "station": textField(&body.Station)}); err != nil {
 			return nil, err
@@ -110,7 +111,7 @@ func (s *Server) routeJobs(mux *router) {
 	}))
 }
 
-// assigned is what a camera must know of the recipe of its station's job order.
+// assigned returns the message that announces the recipe of the station's job order.
 func (st *stream) assigned(recipe string) *assayv1.Assigned {
 	m := &assayv1.Assigned{}
 	for _, r := range st.srv.deps.Catalog.Recipes() {

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// metrics count what passes the door. How long frames wait and run is counted where that happens.
+// metrics count requests. Queue and run times are measured in other packages.
 type metrics struct {
 	streams   prometheus.Gauge
 	frames    prometheus.Counter
@@ -45,7 +45,7 @@ func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
 			Name: "assay_server_notes_total", Help: "What cameras announced and dropped, by kind and whether it is on disk.",
 		}, []string{"kind", "recorded"}),
 		protocols: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "assay_server_protocol_errors_total", Help: "Camera streams that were ended for what they sent, by gRPC code.",
+			Name: "assay_server_protocol_errors_total", Help: "Camera streams that were ended by a protocol error, by gRPC code.",
 		}, []string{"code"}),
 		peers: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_server_peer_frames_total", Help: "Frames that other nodes sent, by whether they were judged or refused here.",
@@ -57,7 +57,7 @@ func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
 			Name: "assay_server_anonymous_evictions_total", Help: "Connections without a credential that were closed for exceeding the budget.",
 		}),
 		refused: with.NewCounter(prometheus.CounterOpts{
-			Name: "assay_server_refused_calls_total", Help: "Calls without a credential that lets them in.",
+			Name: "assay_server_refused_calls_total", Help: "Calls refused for a missing or insufficient credential.",
 		}),
 	}
 }

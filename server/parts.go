@@ -39,7 +39,7 @@ func (g *partService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest
 	return resp, nil
 }
 
-// WatchParts sends changes until the watcher goes or the node shuts down.
+// WatchParts sends changes until the watcher disconnects or the node shuts down.
 func (g *partService) WatchParts(r *assayv1.WatchPartsRequest, stream grpc.ServerStreamingServer[assayv1.WatchPartsResponse]) error {
 	ctx, cancel := g.srv.untilDrained(stream.Context())
 	defer cancel()
@@ -51,7 +51,7 @@ func (g *partService) WatchParts(r *assayv1.WatchPartsRequest, stream grpc.Serve
 		case err != nil:
 			return g.srv.fail(stream.Context(), "WatchParts", err)
 		}
-		if len(resp.GetParts()) > 0 || after == "" { // who begins now learns from where
+		if len(resp.GetParts()) > 0 || after == "" { // a new watch gets its starting cursor
 			if err := stream.Send(resp); err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ func (s *Server) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*a
 	return resp, nil
 }
 
-// partsAfter answers a watch after a cursor, which is another one with each answer.
+// partsAfter returns the next page of a watch.
 func (s *Server) partsAfter(ctx context.Context, r *assayv1.WatchPartsRequest, after string, wait time.Duration) (*assayv1.WatchPartsResponse, error) {
 	q, err := partQuery(r.GetFilter(), r.GetPageSize(), after)
 	if err != nil {
@@ -114,7 +114,7 @@ func (s *Server) partsAfter(ctx context.Context, r *assayv1.WatchPartsRequest, a
 	return resp, nil
 }
 
-// partQuery reads and bounds what is asked for.
+// partQuery parses and validates a filter.
 func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
 	if pageSize < 0 || pageSize > maxPage {
 		return inspection.PartQuery{}, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100", inspection.ErrInvalid, pageSize, maxPage)
@@ -131,7 +131,7 @@ func partQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection
 	})
 }
 
-// mayPass answers whether a part may move on. An error is no answer, and so no yes.
+// mayPass is the interlock. An error never lets a part pass.
 func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assayv1.MayPassResponse, error) {
 	q, err := partQuery(&assayv1.PartFilter{Serial: r.GetSerial(), Line: r.GetLine(), Station: r.GetStation(), Recipe: r.GetRecipe()}, 0, "")
 	if err == nil {
@@ -142,7 +142,7 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 	}
 	for _, f := range [...]struct{ name, value string }{{"serial", q.Serial}, {"line", q.Line}, {"station", q.Station}} {
 		if f.value == "" {
-			return nil, fmt.Errorf("%w: %s is empty: say which part is meant, and which station it leaves", inspection.ErrInvalid, f.name)
+			return nil, fmt.Errorf("%w: %s is empty: name the part and the station that it leaves", inspection.ErrInvalid, f.name)
 		}
 	}
 	terms := inspection.InterlockTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
@@ -162,7 +162,7 @@ func fromPassage(p inspection.InterlockResult) *assayv1.MayPassResponse {
 	return &assayv1.MayPassResponse{Yes: p.Yes, Refusal: string(p.Refusal), Why: p.Why, Answered: timestamppb.Now()}
 }
 
-// routeParts adds the REST twins of PartService.
+// routeParts adds the REST endpoints of PartService.
 func (s *Server) routeParts(mux *router) {
 	mux.Handle("POST /v1/parts/{id}/serial", withBody(s, "serial", func(r *http.Request, body *assayv1.SetSerialRequest) (*assayv1.SetSerialResponse, error) {
 		return s.setSerial(r.Context(), body, r.RemoteAddr)
@@ -228,9 +228,9 @@ func (s *Server) handleParts(w http.ResponseWriter, r *http.Request) {
 		s.writeMessage(w, r, resp)
 		return
 	}
-	// The limit for reading a request would end its context while it waits.
+	// The read timeout would cancel the long poll.
 	if err := http.NewResponseController(w).SetReadDeadline(time.Time{}); err != nil {
-		s.failHTTP(w, r, fmt.Errorf("let the request wait: %w", err))
+		s.failHTTP(w, r, fmt.Errorf("clear the read deadline: %w", err))
 		return
 	}
 	ctx, cancel := s.untilDrained(r.Context())

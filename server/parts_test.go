@@ -16,7 +16,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/server"
 )
 
 // parts holds the latest run of each part, at one station. A cursor counts them.
@@ -87,10 +86,10 @@ func (p *parts) DisposePart(ctx context.Context, id inspection.ResultID, words .
 // deliveries is one webhook, called mes.
 type deliveries struct{}
 
-func (deliveries) Deliveries(context.Context) ([]server.Delivery, error) {
-	return []server.Delivery{{
+func (deliveries) Deliveries(context.Context) ([]inspection.WebhookStatus, error) {
+	return []inspection.WebhookStatus{{
 		Name: "mes", URL: "http://mes/", Behind: 7, FailingSince: time.Unix(5, 0), LastError: "503", Refused: 1,
-		Latest: []server.RefusedPart{{Part: partID, Revision: 3, Error: "422", At: time.Unix(6, 0)}},
+		Latest: []inspection.RefusedPart{{Part: partID, Revision: 3, Error: "422", At: time.Unix(6, 0)}},
 	}}, nil
 }
 
@@ -255,8 +254,8 @@ func TestPartsAreWritten(t *testing.T) {
 		{"a word", words, good, nil, 200, partID},
 		{"no serial", serial, `{"serial":" "}`, nil, 400, "serial is empty"},
 		{"a serial that is too long", serial, `{"serial":"` + strings.Repeat("x", 999) + `"}`, nil, 400, "serial has 999 bytes"},
-		{"something else", serial, `{"seriel":"A"}`, nil, 400, "no JSON object with serial"},
-		{"a serial of two parts", serial, `{"serial":"A","id":"` + nobody + `"}`, nil, 400, "stands in the path"},
+		{"something else", serial, `{"seriel":"A"}`, nil, 400, "not a JSON object with serial"},
+		{"a serial of two parts", serial, `{"serial":"A","id":"` + nobody + `"}`, nil, 400, "is part of the path"},
 		{"an unknown part", "/v1/parts/" + nobody + "/serial", `{"serial":"A"}`, nil, 404, "not found"},
 		{"an unknown part's word", "/v1/parts/" + nobody + "/dispositions", good, nil, 404, "not found"},
 		{"no word", words, `{"operator":"Li"}`, nil, 400, "words holds 0"},

@@ -20,8 +20,7 @@ type peerService struct {
 	srv *Server
 }
 
-// Judge implements the service. What is wrong with the frame, or with this node, is said in the answer; a status is for
-// what is no question at all.
+// Judge reports problems with the frame or this node in the answer. Only protocol errors return a status.
 func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.PeerAnswer]) error {
 	if theirs := proto.ProtocolOf(rpc.Context()); theirs != inspection.Protocol {
 		return status.Errorf(codes.FailedPrecondition, "the caller has protocol %d and node %s has %d: upgrade the older one",
@@ -32,11 +31,11 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		return receiveError(err)
 	}
 	received := time.Now()
-	image := p.srv.hold(up.Image)
+	image := p.srv.trackInFlight(up.Image)
 	defer image.Release()
 	frame := up.Msg.GetFrame()
 	if frame.GetJob() == nil {
-		return status.Error(codes.InvalidArgument, "the message is no frame with a job: cameras call InspectionService.Inspect")
+		return status.Error(codes.InvalidArgument, "the message is not a frame with a job: cameras call InspectionService.Inspect")
 	}
 	job := proto.ToJob(frame, image, received)
 	answer := &assayv1.PeerAnswer{}
@@ -45,16 +44,16 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		err = p.judge(rpc.Context(), job, answer)
 	}
 	if err != nil {
-		answer.Outcome = &assayv1.PeerAnswer_Refusal{Refusal: &assayv1.Refusal{Reason: string(inspection.ReasonFor(err)), Detail: code(err).text}}
+		answer.Outcome = &assayv1.PeerAnswer_Refusal{Refusal: &assayv1.Refusal{Reason: string(inspection.ReasonFor(err)), Detail: toClientError(err).text}}
 	}
 	if image != nil {
 		p.srv.metrics.forPeer(err)
 	}
-	answer.Forecast, answer.Took = proto.FromForecast(p.next(job)), proto.FromDuration(time.Since(received))
+	answer.Forecast, answer.Took = proto.FromForecast(p.forecast(job)), proto.FromDuration(time.Since(received))
 	return rpc.SendAndClose(answer)
 }
 
-// judge lets the engine judge a frame, unless there are more bytes here than the node's own cameras may send.
+// judge runs a frame through the engine, unless the node is draining or over its in-flight byte limit.
 func (p *peerService) judge(ctx context.Context, job inspection.Job, answer *assayv1.PeerAnswer) (err error) {
 	s := p.srv
 	if s.isDraining() {
@@ -77,8 +76,8 @@ func (p *peerService) judge(ctx context.Context, job inspection.Job, answer *ass
 	return err
 }
 
-// next is the forecast of another frame like this one that comes now.
-func (p *peerService) next(job inspection.Job) inspection.Forecast {
+// forecast is the forecast of another frame like this one that comes now.
+func (p *peerService) forecast(job inspection.Job) inspection.Forecast {
 	if job.Recipe == nil {
 		return inspection.Forecast{}
 	}

@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// peerUID returns the user at the other end of a Unix socket, as the kernel knows him.
+// peerUID returns the user at the other end of a Unix socket, as reported by the kernel.
 func peerUID(conn net.Conn) (uint32, error) {
 	socket, ok := conn.(*net.UnixConn)
 	if !ok {
-		return 0, errors.New("this is no Unix socket")
+		return 0, errors.New("not a Unix socket")
 	}
 	raw, err := socket.SyscallConn()
 	if err != nil {

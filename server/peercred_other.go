@@ -7,4 +7,6 @@ import (
 	"net"
 )
 
-func peerUID(net.Conn) (uint32, error) { return 0, errors.New("this system does not say") }
+func peerUID(net.Conn) (uint32, error) {
+	return 0, errors.New("peer credentials are not supported on this system")
+}

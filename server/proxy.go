@@ -24,7 +24,7 @@ func checkDirect(header map[string][]string) error {
 
 // refuseProxied refuses what a reverse proxy forwards to a plain loopback port, as far as that can be recognised.
 func (s *Server) refuseProxied(next http.Handler) http.Handler {
-	if s.cfg.Asks(s.cfg.HTTPAddress) {
+	if s.cfg.RequiresAuth(s.cfg.HTTPAddress) {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -52,7 +52,7 @@ func TestPythonClient(t *testing.T) {
 		}
 		switch n := arrived.Add(1); {
 		case n == 3: // the client hears of the second node while all its credits are in use
-			first.members.set(server.Member{Name: "node-1"}, server.Member{GRPC: second.GRPCAddr(), Verified: true})
+			first.members.set(inspection.MemberStatus{Name: "node-1"}, inspection.MemberStatus{GRPC: second.GRPCAddr(), Verified: true})
 			fallthrough
 		case n < 3:
 			full.Done()

@@ -14,7 +14,7 @@ import (
 func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 	var filled atomic.Bool
 	full := openWith(t, nil, func(d *server.Deps) {
-		d.Recording = func() server.Recording { return server.Recording{DiskRefuses: filled.Load()} }
+		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }
 		d.Desk = &desk{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 			filled.Store(true)
 			a := answer(job, inspection.Review, inspection.ReasonNotRecorded)
@@ -23,7 +23,7 @@ func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 		}}
 	})
 	away := openWith(t, nil, func(d *server.Deps) {
-		d.Recording = func() server.Recording { return server.Recording{DatabaseAway: true} }
+		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DatabaseAway: true} }
 	})
 	healthy := open(t, nil)
 	const script = `

@@ -28,8 +28,7 @@ func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
 	return req, readQuery(raw, queryFields(req))
 }
 
-// readQuery reads a query string by its parameters, each with what it sets. The error is ErrInvalid and names the
-// parameter.
+// readQuery parses a query string with one setter per parameter. The error is ErrInvalid and names the parameter.
 func readQuery(raw string, fields map[string]func(string) error) error {
 	if len(raw) > maxQuery {
 		return fmt.Errorf("%w: the query has %d bytes: at most %d are allowed", inspection.ErrInvalid, len(raw), maxQuery)
@@ -38,7 +37,7 @@ func readQuery(raw string, fields map[string]func(string) error) error {
 	if err != nil {
 		return fmt.Errorf("%w: the query is not well formed: %w", inspection.ErrInvalid, err)
 	}
-	for _, name := range slices.Sorted(maps.Keys(values)) { // the same fault is named whatever the order
+	for _, name := range slices.Sorted(maps.Keys(values)) { // sorted, so that the error is deterministic
 		set, ok := fields[name]
 		if !ok {
 			return fmt.Errorf("%w: unknown parameter %q: use %s", inspection.ErrInvalid, name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
@@ -55,7 +54,7 @@ func readQuery(raw string, fields map[string]func(string) error) error {
 	return nil
 }
 
-// queryFields are the parameters, each with what it sets in req.
+// queryFields maps each parameter to a setter on req.
 func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error {
 	f := req.Filter
 	fields := map[string]func(string) error{

@@ -38,7 +38,7 @@ func (g *recipeService) GetRecipe(ctx context.Context, r *assayv1.GetRecipeReque
 
 // recipe serves gRPC and HTTP.
 func (s *Server) recipe(ctx context.Context, r *assayv1.GetRecipeRequest) (*assayv1.GetRecipeResponse, error) {
-	if err := revised(r.GetName(), int(r.GetRevision())); err != nil {
+	if err := validateRevision(r.GetName(), int(r.GetRevision())); err != nil {
 		return nil, err
 	}
 	st, text, err := s.deps.Catalog.Recipe(ctx, r.GetName(), int(r.GetRevision()))
@@ -48,15 +48,15 @@ func (s *Server) recipe(ctx context.Context, r *assayv1.GetRecipeRequest) (*assa
 	return &assayv1.GetRecipeResponse{Recipe: fromRecipe(st), Yaml: text}, nil
 }
 
-// revised checks the name of a recipe and its revision.
-func revised(name string, revision int) error {
+// validateRevision checks the name of a recipe and its revision.
+func validateRevision(name string, revision int) error {
 	if revision < 0 {
 		return fmt.Errorf("%w: revision is %d: count from 1, or give 0 for the current one", inspection.ErrInvalid, revision)
 	}
-	return named(name, "")
+	return validateName(name, "")
 }
 
-func fromRecipe(st RecipeStatus) *assayv1.Recipe {
+func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	r := st.Recipe
 	out := &assayv1.Recipe{
 		Ref: proto.FromRecipeRef(r.Ref()), ModelSelector: r.Model.String(), Model: proto.FromModelRef(st.Model),
@@ -80,7 +80,7 @@ func fromRecipe(st RecipeStatus) *assayv1.Recipe {
 	return out
 }
 
-// routeRecipes adds the REST twins of RecipeService, and the templates.
+// routeRecipes adds the REST endpoints of RecipeService, and the templates.
 func (s *Server) routeRecipes(mux *router) {
 	recipes := &recipeService{srv: s}
 	mux.HandleFunc("GET /v1/recipes", func(w http.ResponseWriter, r *http.Request) {
@@ -111,7 +111,7 @@ func revisionOf(r *http.Request) (int32, error) {
 	return int32(n), nil
 }
 
-// handleReference sends the picture that frames were compared with under a recipe revision.
+// handleReference sends the image that frames were compared with under a recipe revision.
 func (s *Server) handleReference(w http.ResponseWriter, r *http.Request) {
 	t, revision, err := s.template(r)
 	if err != nil {
@@ -120,17 +120,17 @@ func (s *Server) handleReference(w http.ResponseWriter, r *http.Request) {
 	}
 	imageHeader(w.Header(), t.Digest, inspection.ImageInfo{Format: t.Format, SHA256: t.Digest})
 	if revision == 0 {
-		w.Header().Set("Cache-Control", "private, no-cache") // another one may come into force
+		w.Header().Set("Cache-Control", "private, no-cache") // the current revision may change
 	}
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(t.Data))
 }
 
-// template returns the picture that a request's path names, and the revision of the recipe: 0 is the current one.
+// template returns the image that a request's path names, and the revision of the recipe: 0 is the current one.
 func (s *Server) template(r *http.Request) (inspection.Template, int32, error) {
 	name, key := r.PathValue("name"), r.PathValue("key")
 	revision, err := revisionOf(r)
 	if err == nil {
-		err = revised(name, int(revision))
+		err = validateRevision(name, int(revision))
 	}
 	if err != nil {
 		return inspection.Template{}, 0, err

@@ -49,7 +49,7 @@ func (s *Server) guardHTTP(next http.Handler) http.Handler {
 		switch {
 		case err == nil:
 		case tracked.begun:
-			s.logFault(r.Context(), code(err), r.Method+" "+r.URL.Path, err)
+			s.logFault(r.Context(), toClientError(err), r.Method+" "+r.URL.Path, err)
 			panic(http.ErrAbortHandler)
 		default:
 			w.Header().Set("Cache-Control", "no-store")

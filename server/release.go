@@ -27,7 +27,7 @@ func (s *Server) releaseParts(ctx context.Context, r *assayv1.ReleasePartsReques
 	for _, serial := range r.GetSerials() {
 		release.Serials = append(release.Serials, inspection.CleanName(serial))
 	}
-	if err := noted(release.By, release.Reason); err != nil {
+	if err := validateAuthor(release.By, release.Reason); err != nil {
 		return nil, err
 	}
 	if s.deps.Releases == nil {

@@ -118,7 +118,7 @@ func (s *Server) listResults(ctx context.Context, r *assayv1.ListResultsRequest)
 	return resp, nil
 }
 
-// WatchResults sends what the store announces until the watcher goes, lags too far (ABORTED), or the node shuts down.
+// WatchResults sends changes until the watcher disconnects, lags too far (ABORTED), or the node shuts down.
 func (g *resultService) WatchResults(r *assayv1.WatchResultsRequest, stream grpc.ServerStreamingServer[assayv1.WatchResultsResponse]) error {
 	s := g.srv
 	q, err := proto.ToFilter(r.GetFilter())

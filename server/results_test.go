@@ -217,10 +217,10 @@ func TestCatalogServices(t *testing.T) {
 func TestNodeStatus(t *testing.T) {
 	d := open(t, nil)
 	days := 12.5
-	d.status.NodeStatus = server.NodeStatus{
+	d.status.NodeStatus = inspection.NodeStatus{
 		Version: "v1", Ready: false, Reasons: []string{"recipe cold"}, Warnings: []string{"cuda fell back"}, DeadlineMisses: 4,
 		Frames: map[string]uint64{"pass": 3}, Libraries: map[string]string{"sqlite": "3"},
-		Storage: server.Storage{Directory: "data", Free: 1, Used: 2, ImageBudget: 3, ImageBytes: 4, Images: map[string]uint64{"kept": 5}, Results: 6, DaysLeft: &days, Full: true},
+		Storage: inspection.StorageStatus{Directory: "data", Free: 1, Used: 2, ImageBudget: 3, ImageBytes: 4, Images: map[string]uint64{"kept": 5}, Results: 6, DaysLeft: &days, Full: true},
 	}
 	d.dial(t, "cam")
 	st, err := assayv1.NewNodeServiceClient(d.conn).GetStatus(testContext(t), &assayv1.GetStatusRequest{})

@@ -17,11 +17,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// rules says which right each call needs, and whether it is of a line or of the node.
-// A server with a call that stands here twice, or not at all, does not start.
-var rules = rulebook{
+// rules gives each call's required right and scope. The server does not start if a call is missing or listed twice.
+var rules = ruleTable{
 	{access.Anybody, shared}: {
-		// of the node itself; of recipes see healthService
+		// the node's own health; for recipes see healthService
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
 		"GET /healthz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
@@ -88,8 +87,8 @@ type scope uint8
 
 const (
 	ofNode scope = iota // it affects or shows all lines, and is refused
-	ofLine              // its handler confines it to the caller's lines, see lines.go
-	shared              // it is of the node, but only reads what every line needs, such as recipes
+	ofLine              // its handler confines it to the caller's lines, see scope.go
+	shared              // node-wide, but only reads what every line needs, such as recipes
 )
 
 type rule struct {
@@ -109,11 +108,11 @@ func (r rule) check(who access.Principal) error {
 	return nil
 }
 
-// rulebook lists calls by their rule: gRPC's by their full name, HTTP's by their pattern.
-type rulebook map[rule][]string
+// ruleTable lists calls by their rule: gRPC's by their full name, HTTP's by their pattern.
+type ruleTable map[rule][]string
 
 // rights returns the rule of each call.
-func (b rulebook) rights() map[string]rule {
+func (b ruleTable) rights() map[string]rule {
 	rights := map[string]rule{}
 	for right, calls := range b {
 		for _, call := range calls {
@@ -136,7 +135,7 @@ func (s *Server) checkRules(patterns []string) error {
 		return nil
 	}
 	slices.Sort(calls)
-	return fmt.Errorf("%w: nobody said who may call %s: add a rule in server/rules.go", inspection.ErrInvalid, strings.Join(calls, ", "))
+	return fmt.Errorf("%w: there is no access rule for %s: add a rule in server/rules.go", inspection.ErrInvalid, strings.Join(calls, ", "))
 }
 
 // methods returns the full name of every gRPC method.
@@ -149,16 +148,16 @@ func (s *Server) methods() (names []string) {
 	return names
 }
 
-// admit decides on a gRPC call when its headers are there. An interceptor would run after the message of a unary call
-// was taken into memory, from a stranger too.
+// admit authorizes a gRPC call from its headers. An interceptor would run only after a unary message was buffered, even
+// for an unauthenticated caller.
 func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, error) {
 	right, ok := s.rights[call.FullMethodName]
 	if !ok {
-		return ctx, nil // gRPC itself says that there is no such call
+		return ctx, nil // gRPC reports the unknown method
 	}
-	var by visitor
+	var by connIdentity
 	if p, ok := peer.FromContext(ctx); ok {
-		by, _ = p.AuthInfo.(visitor)
+		by, _ = p.AuthInfo.(connIdentity)
 	}
 	var authorization string
 	if values := call.Header["authorization"]; len(values) > 0 {
@@ -168,7 +167,7 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 	if err == nil {
 		by.conn.promote(valid)
 	}
-	admitted, err := permit(ctx, right, who, err)
+	admitted, err := authorize(ctx, right, who, err)
 	if by.Role == access.Local {
 		err = cmp.Or(checkDirect(call.Header), err)
 	}
@@ -177,7 +176,7 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 	}
 	if err != nil {
 		s.metrics.refused.Inc()
-		o := code(err)
+		o := toClientError(err)
 		return ctx, status.Error(o.code, o.text)
 	}
 	if by.conn.anonymous() {
@@ -186,17 +185,17 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 	return admitted, nil
 }
 
-// endsWithCredential ends a stream when whatever let its client in does. The transport's own context must not end for
-// that: gRPC would answer that the call was cancelled, before anybody could say why.
+// endsWithCredential ends a stream when its credential expires or is revoked. It leaves the transport's context alone,
+// or gRPC would report CANCELLED instead of the reason.
 func endsWithCredential(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	valid, ok := stream.Context().Value(validKey{}).(context.Context)
 	if !ok {
 		return handle(srv, stream)
 	}
-	ctx := until(stream.Context(), valid)
+	ctx := cancelWith(stream.Context(), valid)
 	err := handle(srv, endingStream{stream, ctx})
-	if cause := refused(ctx); err != nil && cause != nil {
-		o := code(cause)
+	if cause := credentialError(ctx); err != nil && cause != nil {
+		o := toClientError(cause)
 		return status.Error(o.code, o.text)
 	}
 	return err
@@ -225,27 +224,27 @@ func (r *router) Handle(pattern string, next http.Handler) {
 	right := r.srv.rights[pattern] // without a rule the server does not start
 	r.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
 		who, valid, err := r.srv.identifyRequest(req)
-		ctx, err := permit(req.Context(), right, who, err)
+		ctx, err := authorize(req.Context(), right, who, err)
 		if err != nil {
 			r.srv.metrics.refused.Inc()
 			r.srv.failHTTP(w, req, err)
 			return
 		}
 		if valid != nil {
-			ctx = until(ctx, valid)
+			ctx = cancelWith(ctx, valid)
 		}
 		next.ServeHTTP(w, req.WithContext(ctx))
 	})
 }
 
-// visitorOf returns what the connection of a request says of who calls.
-func (s *Server) visitorOf(r *http.Request) visitor {
+// connIdentityOf returns the identity that a request's connection proves.
+func (s *Server) connIdentityOf(r *http.Request) connIdentity {
 	if r.TLS == nil {
-		return visitor{Principal: access.Principal{Role: access.Local}}
+		return connIdentity{Principal: access.Principal{Role: access.Local}}
 	}
-	who, err := certified(s.deps.Certificates, *r.TLS)
+	who, err := certIdentity(s.deps.Certificates, *r.TLS)
 	if err != nil {
-		s.log.DebugContext(r.Context(), "a certificate names nobody", "error", err)
+		s.log.DebugContext(r.Context(), "a client certificate has no valid identity", "error", err)
 	}
 	return who
 }

@@ -34,7 +34,7 @@ type Server struct {
 	deps    Deps
 	log     *slog.Logger
 	metrics *metrics
-	budget  *budget
+	budget  *byteBudget
 	started time.Time
 
 	grpc         *grpc.Server
@@ -69,7 +69,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: cfg, deps: deps, log: deps.Log, budget: newBudget(cfg.InFlightBytes), started: time.Now(), draining: make(chan struct{}),
+		cfg: cfg, deps: deps, log: deps.Log, budget: newByteBudget(cfg.InFlightBytes), started: time.Now(), draining: make(chan struct{}),
 		rights: rules.rights(),
 	}
 	if err := s.listen(); err != nil {
@@ -78,7 +78,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s.viewer = newViewer(cfg.MaxPixels, s.log, s.draining)
 	s.metrics = newMetrics(deps.Registerer, func() float64 { return float64(s.budget.inUse()) })
 	s.anonymous.evicted = s.metrics.evicted
-	s.readiness.turn = make(chan struct{}, 1)
+	s.readiness.lock = make(chan struct{}, 1)
 	s.grpc = grpc.NewServer(append(proto.ServerOptions(cfg.MaxFrameBytes, MaxMessageBytes), s.transport()...)...)
 	s.register()
 	routes, patterns := s.routes()
@@ -89,7 +89,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		Handler:           routes,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
-		WriteTimeout:      2 * time.Minute, // an image of the largest size over a slow line
+		WriteTimeout:      2 * time.Minute, // an image of the largest size over a slow link
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    32 << 10,
 		ErrorLog:          log.New(&sampledLog{log: s.log}, "", 0),
@@ -103,7 +103,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 // listen opens what the configuration names.
 func (s *Server) listen() (err error) {
 	for _, address := range []string{s.cfg.GRPCAddress, s.cfg.HTTPAddress} {
-		if s.cfg.Asks(address) && s.deps.Certificates == nil {
+		if s.cfg.RequiresAuth(address) && s.deps.Certificates == nil {
 			return fmt.Errorf("%w: server.Deps.Certificates is nil, and %s wants TLS: fill it in", inspection.ErrInvalid, address)
 		}
 	}
@@ -116,7 +116,7 @@ func (s *Server) listen() (err error) {
 	for _, socket := range []struct {
 		field, path string
 		mode        os.FileMode
-		entrance    entrance
+		entrance    listenerKind
 	}{{"listen.socket", s.cfg.Socket, 0o660, local}, {"node.data_dir", s.cfg.Control, 0o600, control}} {
 		if socket.path == "" {
 			continue
@@ -125,29 +125,29 @@ func (s *Server) listen() (err error) {
 		if err != nil {
 			return err
 		}
-		s.sockets = append(s.sockets, gate{lis, socket.entrance})
+		s.sockets = append(s.sockets, taggedListener{lis, socket.entrance})
 	}
 	return nil
 }
 
 // transport bounds what one connection may do, and finds out within half a minute that a camera is gone.
 func (s *Server) transport() []grpc.ServerOption {
-	keeper := doorkeeper{insecure.NewCredentials(), s.deps.LocalPeers}
-	if s.cfg.Asks(s.cfg.GRPCAddress) {
-		keeper.certificates = s.deps.Certificates
+	creds := handshaker{insecure.NewCredentials(), s.deps.LocalPeers}
+	if s.cfg.RequiresAuth(s.cfg.GRPCAddress) {
+		creds.certificates = s.deps.Certificates
 	}
-	if keeper.certificates != nil {
-		keeper.TransportCredentials = credentials.NewTLS(keeper.certificates.Server())
+	if creds.certificates != nil {
+		creds.TransportCredentials = credentials.NewTLS(creds.certificates.Server())
 	}
 	return []grpc.ServerOption{
-		grpc.Creds(keeper),
+		grpc.Creds(creds),
 		grpc.InTapHandle(s.guardAdmit),
 		grpc.UnaryInterceptor(s.guardUnary),
 		grpc.ChainStreamInterceptor(s.guardStream, endsWithCredential),
 		grpc.MaxConcurrentStreams(uint32(s.cfg.MaxStreams)),
 		grpc.MaxHeaderListSize(16 << 10),
 		grpc.ConnectionTimeout(10 * time.Second),
-		grpc.WaitForHandlers(true), // Close returns when nothing of ours runs any more
+		grpc.WaitForHandlers(true), // Close waits for all handlers
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 20 * time.Second, Timeout: 10 * time.Second}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 	}
@@ -179,17 +179,17 @@ func (s *Server) HTTPAddr() string { return s.httpListener.Addr().String() }
 
 func (s *Server) grpcListeners() []net.Listener {
 	lis, by := s.grpcListener, local
-	if s.cfg.Asks(s.cfg.GRPCAddress) {
+	if s.cfg.RequiresAuth(s.cfg.GRPCAddress) {
 		lis, by = meteredListener{lis, &s.anonymous}, network
 	} else if s.deps.LocalPeers != nil {
 		by = localOrPeer
 	}
-	return append([]net.Listener{gate{lis, by}}, s.sockets...)
+	return append([]net.Listener{taggedListener{lis, by}}, s.sockets...)
 }
 
-// serveHTTP answers on the one port of HTTP: over TLS where it asks who calls.
+// serveHTTP serves the HTTP port, over TLS if it requires authentication.
 func (s *Server) serveHTTP() error {
-	if !s.cfg.Asks(s.cfg.HTTPAddress) {
+	if !s.cfg.RequiresAuth(s.cfg.HTTPAddress) {
 		return s.http.Serve(s.httpListener)
 	}
 	s.http.TLSConfig = s.deps.Certificates.Server()
@@ -226,7 +226,7 @@ func (s *Server) Serve() error {
 		}
 		return nil
 	})
-	g.Go(func() error { // one that fails takes the others with it
+	g.Go(func() error { // a failed listener stops the others
 		select {
 		case <-s.draining:
 		case <-ctx.Done():
@@ -238,8 +238,8 @@ func (s *Server) Serve() error {
 	return g.Wait()
 }
 
-// Close takes no more frames, answers those that were taken, and ends streams with UNAVAILABLE. When ctx ends before
-// all is answered it ends the rest at once. It may be called more than once.
+// Close stops accepting frames, answers the accepted ones, and ends streams with UNAVAILABLE. If ctx ends first, it
+// aborts the rest. It is idempotent.
 func (s *Server) Close(ctx context.Context) error {
 	s.drainOnce.Do(func() { close(s.draining) })
 	stopped := make(chan struct{})

@@ -69,7 +69,7 @@ func TestSocketNeverReplacesAFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := socketServer(path); err == nil || !strings.Contains(err.Error(), "no socket") {
+	if _, err := socketServer(path); err == nil || !strings.Contains(err.Error(), "not a socket") {
 		t.Errorf("got %v, want an error that names the file", err)
 	}
 	if b, err := os.ReadFile(path); err != nil || string(b) != "x" {

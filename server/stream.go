@@ -23,8 +23,8 @@ import (
 // maxNotes bounds the Announced and Dropped messages of one stream that are being recorded.
 const maxNotes = 64
 
-// aliveEvery is how often a camera hears that the node lives. It leaves a node that was silent for four times as long.
-const aliveEvery = time.Second
+// heartbeatInterval is the time between heartbeats. A camera fails over after four silent intervals.
+const heartbeatInterval = time.Second
 
 // stream is one camera's stream.
 type stream struct {
@@ -32,19 +32,19 @@ type stream struct {
 	rpc grpc.BidiStreamingServer[assayv1.InspectRequest, assayv1.InspectResponse]
 	ctx context.Context // ends with the stream
 
-	key     inspection.FrameKey // of its frames, without Seq; set by Hello
-	recipe  string              // of frames that name none
-	camera  *cameras.Conn       // set by Hello; the receiver's
-	greeted atomic.Bool         // Hello was accepted
+	key      inspection.FrameKey // of its frames, without Seq; set by Hello
+	recipe   string              // the default for its frames
+	camera   *cameras.Conn       // set by Hello; owned by the receiving goroutine
+	gotHello atomic.Bool         // Hello was accepted
 
 	out      chan outgoing // to the sender
 	open     atomic.Int64  // frames without an answer
-	notes    chan struct{} // a place for each note that is being recorded
+	notes    chan struct{} // semaphore for Announced and Dropped messages being recorded
 	panicked chan error    // the status after a panic in one of its goroutines
 
 	mu      sync.Mutex
-	closing bool           // nothing more is taken
-	work    sync.WaitGroup // frames and notes that were taken
+	closing bool           // no more work is accepted
+	work    sync.WaitGroup // accepted frames and notes
 }
 
 // outgoing is a message to the camera; an answer gives a credit back.
@@ -62,7 +62,7 @@ func (st *stream) send(ended <-chan error) error {
 		case m := <-st.out:
 			hello.Stop()
 			if err := st.write(m); err != nil {
-				return cmp.Or(<-ended, err) // the stream is over; the receiver knows better why
+				return cmp.Or(<-ended, err) // the receiver has the more precise error
 			}
 		case err := <-ended:
 			if err != nil {
@@ -74,19 +74,19 @@ func (st *stream) send(ended <-chan error) error {
 		case <-st.srv.draining:
 			return st.finish(errDraining)
 		case <-st.ctx.Done():
-			if err := refused(st.ctx); err != nil {
+			if err := credentialError(st.ctx); err != nil {
 				return err // the receiver ends with the call
 			}
 			return cmp.Or(<-ended, st.ctx.Err())
 		case <-hello.C:
-			if !st.greeted.Load() {
-				return status.Errorf(codes.InvalidArgument, "no hello within %v: say who is calling", st.srv.cfg.HelloTimeout)
+			if !st.gotHello.Load() {
+				return status.Errorf(codes.InvalidArgument, "no hello within %v: send it as the first message", st.srv.cfg.HelloTimeout)
 			}
 		}
 	}
 }
 
-// finish takes nothing more, answers what was taken, and returns end.
+// finish stops accepting work, sends the outstanding answers, and returns end.
 func (st *stream) finish(end error) error {
 	st.mu.Lock()
 	st.closing = true
@@ -126,38 +126,38 @@ func (st *stream) write(m outgoing) error {
 	return st.rpc.SendMsg(m.msg)
 }
 
-// told is what a camera knows, each with the channel that tells of a change.
-type told struct {
-	changed   <-chan struct{}
-	peers     []string
-	recording Recording
-	ordered   <-chan struct{} // nil: the camera names its recipe itself
-	recipe    string          // of the station's job order
+// sentState is the state last sent to a camera, with the channels that signal changes to it.
+type sentState struct {
+	peersChanged <-chan struct{}
+	peers        []string
+	recording    inspection.RecordingStatus
+	orderChanged <-chan struct{} // nil: the camera names its recipe itself
+	recipe       string          // of the station's job order
 }
 
-// live sends signs of life until the stream ends, however long models and disk take, a new Welcome when the other nodes
-// are no longer those of the last one, and the recipe of a new job order.
-func (st *stream) live(told told) {
-	tick := time.NewTicker(aliveEvery)
+// sendUpdates sends heartbeats until the stream ends, independently of models and disk. It also sends a new Welcome
+// when the peers or the recording state change, and the recipe of a new job order.
+func (st *stream) sendUpdates(lastSent sentState) {
+	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
 			st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Alive{Alive: &assayv1.Alive{}}}})
-			if now := st.srv.deps.Recording(); now != told.recording {
-				told.recording = now
-				st.put(st.welcome(told))
+			if now := st.srv.deps.Recording(); now != lastSent.recording {
+				lastSent.recording = now
+				st.put(st.welcome(lastSent))
 			}
-		case <-told.changed:
-			told.changed = st.srv.deps.Cluster.Changed()
-			if peers := st.srv.peers(); !sameSet(peers, told.peers) {
-				told.peers = peers
-				st.put(st.welcome(told))
+		case <-lastSent.peersChanged:
+			lastSent.peersChanged = st.srv.deps.Cluster.Changed()
+			if peers := st.srv.peers(); !sameSet(peers, lastSent.peers) {
+				lastSent.peers = peers
+				st.put(st.welcome(lastSent))
 			}
-		case <-told.ordered:
-			told.ordered = st.srv.deps.JobOrders.Changed()
-			if recipe := st.order().Recipe; recipe != told.recipe {
-				told.recipe = recipe
+		case <-lastSent.orderChanged:
+			lastSent.orderChanged = st.srv.deps.JobOrders.Changed()
+			if recipe := st.order().Recipe; recipe != lastSent.recipe {
+				lastSent.recipe = recipe
 				st.put(outgoing{msg: &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Assigned{Assigned: st.assigned(recipe)}}})
 			}
 		case <-st.ctx.Done():
@@ -174,7 +174,7 @@ func (st *stream) put(m outgoing) {
 	}
 }
 
-// start runs f beside the receiver, or returns false when nothing more is taken.
+// start runs f in a new goroutine. It returns false if the stream is closing.
 func (st *stream) start(f func()) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -189,24 +189,24 @@ func (st *stream) start(f func()) bool {
 	return true
 }
 
-// frame takes one frame. The error ends the stream; what is wrong with the frame itself is for its answer.
+// frame accepts one frame. An error ends the stream; problems with the frame itself go into its answer.
 func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, received time.Time) error {
 	s := st.srv
 	if n := st.open.Add(1); n > int64(s.cfg.Credits) {
 		image.Release()
 		return status.Errorf(codes.FailedPrecondition, "frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
 	}
-	size, held := image.Len(), s.hold(image)
+	size, held := image.Len(), s.trackInFlight(image)
 	job, refused := st.resolve(h, held, received)
 	taken := st.start(func() {
 		defer held.Release()
-		s.metrics.frames.Inc() // before the answer, so that who has it finds the frame counted
+		s.metrics.frames.Inc() // before the answer, so that the metric never lags behind it
 		s.metrics.bytes.Add(float64(size))
 		s.inFlight.Add(1)
 		defer s.inFlight.Add(-1)
 		if answer, ok := st.inspect(job, refused); ok {
 			s.metrics.answered(answer)
-			// a gate waits for the answer, and a person looks later
+			// Keep the answer small: the line waits for it, and reviewers fetch the heatmap later.
 			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG()
 			st.put(outgoing{answer: true, msg: &assayv1.InspectResponse{
 				Message: &assayv1.InspectResponse_Answer{Answer: proto.FromAnswer(answer)},
@@ -220,9 +220,9 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 	return nil
 }
 
-// sized states the size that a picture's header declares where the camera stated none: it is recorded with the result,
-// also where nobody judges the frame. What is wrong with the picture is its judge's to say.
-func (s *Server) sized(im inspection.Image) inspection.Image {
+// withHeaderSize fills in a missing size from the image header, so that it is recorded even for an unjudged frame.
+// Invalid images are left for the engine to report.
+func (s *Server) withHeaderSize(im inspection.Image) inspection.Image {
 	if im.Width == 0 && im.Height == 0 {
 		if h, err := imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.cfg.MaxPixels)}); err == nil {
 			im.Width, im.Height = h.Width, h.Height
@@ -231,9 +231,9 @@ func (s *Server) sized(im inspection.Image) inspection.Image {
 	return im
 }
 
-// hold counts an image's bytes as in flight until the last reference is released, wherever that is: what an abandoned
-// stream left behind fills memory like the rest.
-func (s *Server) hold(image *inspection.Buffer) *inspection.Buffer {
+// trackInFlight counts an image's bytes as in flight until the last reference is released, even if its stream has
+// ended.
+func (s *Server) trackInFlight(image *inspection.Buffer) *inspection.Buffer {
 	if image == nil {
 		return nil
 	}
@@ -245,10 +245,10 @@ func (s *Server) hold(image *inspection.Buffer) *inspection.Buffer {
 	}, image.Bytes())
 }
 
-// announced records what the camera told the gate by itself.
+// announced records a fallback verdict that the camera signalled.
 func (st *stream) announced(m *assayv1.Announced) error {
 	a := proto.ToAnnounced(m)
-	a.Reason = inspection.Reason(words(string(a.Reason)))
+	a.Reason = inspection.Reason(sanitizeText(string(a.Reason)))
 	key := st.key
 	key.Seq = m.GetSeq()
 	switch {
@@ -262,18 +262,19 @@ func (st *stream) announced(m *assayv1.Announced) error {
 	})
 }
 
-// dropped records frames that the camera gave up.
+// dropped records frames that the camera dropped.
 func (st *stream) dropped(m *assayv1.Dropped) error {
 	d := proto.ToDrop(st.key, m)
 	d.Serial, d.RunID, d.Recipe = inspection.CleanName(d.Serial), inspection.CleanName(d.RunID), inspection.CleanName(d.Recipe)
-	d.Reason, d.Detail = words(d.Reason), inspection.TruncateDetail(d.Detail)
+	d.Reason, d.Detail = sanitizeText(d.Reason), inspection.TruncateDetail(d.Detail)
 	if d.Recipe == "" && st.recipe == "" {
 		d.Recipe = st.order().Recipe
 	}
 	if err := d.Validate(); err != nil {
 		return status.Error(codes.InvalidArgument, "dropped: "+err.Error())
 	}
-	if recipe, _, _ := st.srv.deps.Catalog.Resolve(d.Recipe); recipe != nil { // it may be another one by now, or gone
+	// it may have changed or been removed since
+	if recipe, _, _ := st.srv.deps.Catalog.Resolve(d.Recipe); recipe != nil {
 		spec := recipe.PartSpec()
 		d.Part = &spec
 	}
@@ -282,8 +283,8 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 	})
 }
 
-// note records something beside the receiver and tells the camera when it is on disk. When it is not, the camera, which
-// is not told, sends it again.
+// note records an Announced or Dropped message asynchronously and acknowledges it. Without an acknowledgement the
+// camera sends it again.
 func (st *stream) note(kind string, recorded *assayv1.Recorded, record func() error) error {
 	select {
 	case st.notes <- struct{}{}:
@@ -303,8 +304,8 @@ func (st *stream) note(kind string, recorded *assayv1.Recorded, record func() er
 	return nil
 }
 
-// words makes a camera's own words fit to be kept: one line of printable text, not too long.
-func words(s string) string {
+// sanitizeText reduces text from a camera to one bounded line of printable characters.
+func sanitizeText(s string) string {
 	s = strings.ToValidUTF8(s[:min(len(s), inspection.MaxName)], "")
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {

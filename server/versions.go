@@ -18,16 +18,16 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxNote bounds who and why in the record of activations, in bytes.
+// maxNote limits the author and reason in the audit trail, in bytes.
 const maxNote = 1000
 
-// maxHistory is how many activations are told, the latest ones.
+// maxHistory limits how many activations are returned.
 const maxHistory = 1000
 
 func (g *modelService) PushModel(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) error {
 	resp, err := g.push(stream)
 	switch _, ended := status.FromError(err); {
-	case err != nil && ended: // by the client, or by what it sent
+	case err != nil && ended: // already a gRPC status from the stream
 		return err
 	case err != nil:
 		return g.srv.fail(stream.Context(), "PushModel", err)
@@ -44,7 +44,7 @@ func (g *modelService) push(stream grpc.ClientStreamingServer[assayv1.PushModelR
 	if header == nil {
 		return nil, fmt.Errorf("%w: the first message must be the header, which names the version", inspection.ErrInvalid)
 	}
-	if err := versioned(header.GetName(), header.GetVersion()); err != nil {
+	if err := validateVersion(header.GetName(), header.GetVersion()); err != nil {
 		return nil, err
 	}
 	what := fmt.Sprintf("push model %s@%s", header.GetName(), header.GetVersion())
@@ -54,7 +54,7 @@ func (g *modelService) push(stream grpc.ClientStreamingServer[assayv1.PushModelR
 	}
 	defer func() {
 		if cerr := up.Close(); cerr != nil {
-			g.srv.log.WarnContext(stream.Context(), "an upload is not removed whole; the next start does it", "error", cerr)
+			g.srv.log.WarnContext(stream.Context(), "cannot clean up an upload; the next start removes it", "error", cerr)
 		}
 	}()
 	if err := receive(stream, up); err != nil {
@@ -68,8 +68,8 @@ func (g *modelService) push(stream grpc.ClientStreamingServer[assayv1.PushModelR
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
 }
 
-// receive takes the files of an upload, to the stream's end.
-func receive(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse], up Upload) error {
+// receive reads the files of an upload until the stream ends.
+func receive(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse], up inspection.ModelUpload) error {
 	for {
 		m, err := stream.Recv()
 		switch {
@@ -102,10 +102,10 @@ func (g *modelService) ActivateModel(ctx context.Context, r *assayv1.ActivateMod
 
 func (s *Server) activate(ctx context.Context, r *assayv1.ActivateModelRequest, from string) (*assayv1.ActivateModelResponse, error) {
 	by := author(ctx, r.GetBy())
-	if err := errors.Join(versioned(r.GetName(), r.GetVersion()), noted(by, r.GetReason())); err != nil {
+	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
-	a, changed, err := s.deps.Versions.Activate(ctx, Activation{Model: r.GetName(), To: r.GetVersion(), By: by, Peer: from, Reason: r.GetReason()})
+	a, changed, err := s.deps.Versions.Activate(ctx, inspection.Activation{Model: r.GetName(), To: r.GetVersion(), By: by, Peer: from, Reason: r.GetReason()})
 	if err != nil {
 		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
 	}
@@ -122,10 +122,10 @@ func (g *modelService) RollbackModel(ctx context.Context, r *assayv1.RollbackMod
 
 func (s *Server) rollback(ctx context.Context, r *assayv1.RollbackModelRequest, from string) (*assayv1.RollbackModelResponse, error) {
 	by := author(ctx, r.GetBy())
-	if err := errors.Join(named(r.GetName(), ""), noted(by, r.GetReason())); err != nil {
+	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
-	a, err := s.deps.Versions.Rollback(ctx, Activation{Model: r.GetName(), By: by, Peer: from, Reason: r.GetReason()})
+	a, err := s.deps.Versions.Rollback(ctx, inspection.Activation{Model: r.GetName(), By: by, Peer: from, Reason: r.GetReason()})
 	if err != nil {
 		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
 	}
@@ -140,7 +140,7 @@ func (g *modelService) RemoveModel(ctx context.Context, r *assayv1.RemoveModelRe
 }
 
 func (s *Server) remove(ctx context.Context, name, version string) error {
-	if err := versioned(name, version); err != nil {
+	if err := validateVersion(name, version); err != nil {
 		return err
 	}
 	if err := s.deps.Versions.RemoveModel(ctx, name, version); err != nil {
@@ -162,29 +162,29 @@ func (s *Server) activations(name string) *assayv1.ListActivationsResponse {
 	return resp
 }
 
-func fromActivation(a Activation) *assayv1.Activation {
+func fromActivation(a inspection.Activation) *assayv1.Activation {
 	return &assayv1.Activation{
-		Name: a.Model, Act: a.Act, From: a.From, To: a.To, Digest: a.Digest, Time: proto.FromTime(a.At), By: a.By, Peer: a.Peer, Reason: a.Reason,
+		Name: a.Model, Act: string(a.Act), From: a.From, To: a.To, Digest: a.Digest, Time: proto.FromTime(a.At), By: a.By, Peer: a.Peer, Reason: a.Reason,
 	}
 }
 
-// versioned checks the name of a model and a version that must be given.
-func versioned(name, version string) error {
+// validateVersion checks the name of a model and a version that must be given.
+func validateVersion(name, version string) error {
 	if version == "" {
 		return fmt.Errorf("%w: version is empty: write NAME@VERSION", inspection.ErrInvalid)
 	}
-	return named(name, version)
+	return validateName(name, version)
 }
 
-// noted checks who asks and why.
-func noted(by, reason string) error {
+// validateAuthor validates the author and reason for the audit trail.
+func validateAuthor(by, reason string) error {
 	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
 		if len(f.text) > maxNote {
 			return fmt.Errorf("%w: %s has %d bytes: write at most %d", inspection.ErrInvalid, f.field, len(f.text), maxNote)
 		}
 	}
 	if by == "" {
-		return fmt.Errorf("%w: by is empty: say who asks, for the record", inspection.ErrInvalid)
+		return fmt.Errorf("%w: by is empty: name the requester for the audit trail", inspection.ErrInvalid)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func peerOf(ctx context.Context) string {
 	return ""
 }
 
-// routeVersions adds the REST twins of ModelService, but for the upload and the profile.
+// routeVersions adds the REST endpoints of ModelService, except the upload and the profile.
 func (s *Server) routeVersions(mux *router) {
 	models := &modelService{srv: s}
 	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, r *http.Request) {
@@ -218,31 +218,31 @@ func (s *Server) routeVersions(mux *router) {
 	})
 }
 
-// ask is the body of an activation or a rollback.
-type ask struct {
+// activationBody is the body of an activation or a rollback.
+type activationBody struct {
 	Version string `json:"version"`
 	By      string `json:"by"`
 	Reason  string `json:"reason"`
 }
 
-// readAsk reads the body, and lets the answer take the time that loading a model takes.
-func readAsk(w http.ResponseWriter, r *http.Request) (ask, error) {
-	var a ask
+// readActivationBody reads the body and clears the deadlines, because loading a model takes long.
+func readActivationBody(w http.ResponseWriter, r *http.Request) (activationBody, error) {
+	var a activationBody
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&a); err != nil {
-		return a, fmt.Errorf("%w: the body is no JSON object with version, by and reason: %v", inspection.ErrInvalid, err) //nolint:errorlint // told, not wrapped
+		return a, fmt.Errorf("%w: the body is not a JSON object with version, by and reason: %v", inspection.ErrInvalid, err) //nolint:errorlint // only the message is wanted
 	}
-	// The server's limits are for pages and pictures; the one for reading would end the request's context, too.
+	// The read timeout would also cancel the request's context.
 	c := http.NewResponseController(w)
 	if err := errors.Join(c.SetReadDeadline(time.Time{}), c.SetWriteDeadline(time.Time{})); err != nil {
-		return a, fmt.Errorf("let the request take its time: %w", err)
+		return a, fmt.Errorf("clear the request's deadlines: %w", err)
 	}
 	return a, nil
 }
 
 func (s *Server) handleActivate(w http.ResponseWriter, r *http.Request) {
-	a, err := readAsk(w, r)
+	a, err := readActivationBody(w, r)
 	if err != nil {
 		s.failHTTP(w, r, err)
 		return
@@ -256,7 +256,7 @@ func (s *Server) handleActivate(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) handleRollback(w http.ResponseWriter, r *http.Request) {
-	a, err := readAsk(w, r)
+	a, err := readActivationBody(w, r)
 	if err == nil && a.Version != "" {
 		err = fmt.Errorf("%w: version has no effect: a rollback goes to the version before: remove it, or activate that version", inspection.ErrInvalid)
 	}

@@ -17,14 +17,13 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-	"github.com/assay-vision/assay/server"
 )
 
 // versions remembers what it was asked, and refuses with err.
 type versions struct {
 	mu      sync.Mutex
 	err     error
-	acts    []server.Activation
+	acts    []inspection.Activation
 	removed []string
 	uploads []*upload
 }
@@ -53,7 +52,7 @@ func (u *upload) Close() error {
 	return nil
 }
 
-func (v *versions) BeginUpload(name, version string) (server.Upload, error) {
+func (v *versions) BeginUpload(name, version string) (inspection.ModelUpload, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	u := &upload{name: name, version: version, fail: v.err}
@@ -61,7 +60,7 @@ func (v *versions) BeginUpload(name, version string) (server.Upload, error) {
 	return u, nil
 }
 
-func (v *versions) Activate(_ context.Context, by server.Activation) (server.Activation, bool, error) {
+func (v *versions) Activate(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	by.Act, by.From = "activate", "1"
@@ -69,7 +68,7 @@ func (v *versions) Activate(_ context.Context, by server.Activation) (server.Act
 	return by, true, v.err
 }
 
-func (v *versions) Rollback(_ context.Context, by server.Activation) (server.Activation, error) {
+func (v *versions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, error) {
 	by.Act, by.To = "rollback", "1"
 	v.acts = append(v.acts, by)
 	return by, v.err
@@ -80,8 +79,8 @@ func (v *versions) RemoveModel(_ context.Context, name, version string) error {
 	return v.err
 }
 
-func (v *versions) Activations(name string) []server.Activation {
-	var out []server.Activation
+func (v *versions) Activations(name string) []inspection.Activation {
+	var out []inspection.Activation
 	for _, a := range v.acts {
 		if name == "" || a.Model == name {
 			out = append(out, a)
@@ -189,7 +188,7 @@ func TestActsCarryWhoAndWhy(t *testing.T) {
 	if _, err := client.RollbackModel(testContext(t), &assayv1.RollbackModelRequest{Name: "pair", By: "bob", Reason: "worse"}); err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []server.Activation{{Model: "pair", To: "2", By: "ann", Reason: "new lot"}, {Model: "pair", To: "1", By: "bob", Reason: "worse"}} {
+	for i, want := range []inspection.Activation{{Model: "pair", To: "2", By: "ann", Reason: "new lot"}, {Model: "pair", To: "1", By: "bob", Reason: "worse"}} {
 		got := d.versions.acts[i]
 		if got.Model != want.Model || got.To != want.To || got.By != want.By || got.Reason != want.Reason || !strings.HasPrefix(got.Peer, "127.0.0.1:") {
 			t.Errorf("act %d: got %+v, want %+v from this machine", i, got, want)
@@ -199,7 +198,7 @@ func TestActsCarryWhoAndWhy(t *testing.T) {
 	if err != nil || len(resp.GetActivations()) != 2 || resp.GetActivations()[1].GetBy() != "bob" {
 		t.Errorf("got %v, %v", resp, err)
 	}
-	d.versions.acts = append(d.versions.acts, make([]server.Activation, 1000)...)
+	d.versions.acts = append(d.versions.acts, make([]inspection.Activation, 1000)...)
 	if resp, err := client.ListActivations(testContext(t), &assayv1.ListActivationsRequest{}); err != nil || len(resp.GetActivations()) != 1000 || resp.GetActivations()[0].GetBy() != "ann" {
 		t.Errorf("got %d activations, %v; want the latest 1000", len(resp.GetActivations()), err)
 	}

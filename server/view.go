@@ -19,27 +19,27 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Browsers get parts of pictures as JPEG, also of pictures that they cannot show or that are too large for them.
+// Browsers get crops as JPEG, so they can show raw and very large images too.
 const (
-	tileSize     = 512              // px a side
-	largestView  = 4096             // px a side
-	viewsWaiting = 256              // requests, then ErrOverloaded
-	heldBytes    = 256 << 20        // decoded pictures, but for the last two
-	heldFor      = 30 * time.Second // after the last request
+	tileSize       = 512              // px a side
+	maxViewSize    = 4096             // px a side
+	maxQueuedViews = 256              // requests, then ErrOverloaded
+	cacheBytes     = 256 << 20        // decoded images; the last two always stay
+	cacheTTL       = 30 * time.Second // after the last request
 )
 
-// source is a picture that can be shown. Its key always means the same pixels.
-type source struct {
+// imageSource is an image that can be shown. Its key always means the same pixels.
+type imageSource struct {
 	key  string
 	open func(context.Context) (inspection.Image, error)
 }
 
-// part says which part of a picture of a size is asked for, in its pixels, and at which size it is to come.
-type part func(picture image.Point) (box image.Rectangle, size image.Point, err error)
+// cropFunc maps an image's size to the requested box, in image pixels, and the output size.
+type cropFunc func(full image.Point) (box image.Rectangle, size image.Point, err error)
 
-// routeViews adds parts of the pictures of results and references: a box, or tiles as Deep Zoom numbers them.
+// routeViews adds crops of result and reference images: a box, or Deep Zoom tiles.
 func (s *Server) routeViews(mux *router) {
-	for path, find := range map[string]func(*http.Request) (source, error){
+	for path, find := range map[string]func(*http.Request) (imageSource, error){
 		"GET /v1/results/{id}": s.resultSource,
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}": s.referenceSource,
 	} {
@@ -48,10 +48,10 @@ func (s *Server) routeViews(mux *router) {
 	}
 }
 
-func (s *Server) handleView(find func(*http.Request) (source, error), read func(*http.Request) (part, error)) http.HandlerFunc {
+func (s *Server) handleView(find func(*http.Request) (imageSource, error), read func(*http.Request) (cropFunc, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		wanted, err := read(r)
-		var from source
+		var from imageSource
 		if err == nil {
 			from, err = find(r)
 		}
@@ -66,19 +66,19 @@ func (s *Server) handleView(find func(*http.Request) (source, error), read func(
 		w.Header().Set("Content-Type", "image/jpeg")
 		w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")
 		if r.PathValue("revision") == "0" {
-			w.Header().Set("Cache-Control", "private, no-cache") // another one may come into force
+			w.Header().Set("Cache-Control", "private, no-cache") // the current revision may change
 		}
 		_, _ = w.Write(jpeg)
 	}
 }
 
-func (s *Server) resultSource(r *http.Request) (source, error) {
+func (s *Server) resultSource(r *http.Request) (imageSource, error) {
 	id := inspection.ResultID(r.PathValue("id"))
 	err := validID(id)
-	if err == nil { // the picture may be held for somebody else
+	if err == nil { // another caller may have put the image in the cache
 		err = s.visible(r.Context(), id)
 	}
-	return source{key: string(id), open: func(ctx context.Context) (inspection.Image, error) {
+	return imageSource{key: string(id), open: func(ctx context.Context) (inspection.Image, error) {
 		content, info, err := s.openImage(ctx, id)
 		if err != nil {
 			return inspection.Image{}, err
@@ -94,29 +94,28 @@ func (s *Server) resultSource(r *http.Request) (source, error) {
 	}}, err
 }
 
-func (s *Server) referenceSource(r *http.Request) (source, error) {
+func (s *Server) referenceSource(r *http.Request) (imageSource, error) {
 	t, _, err := s.template(r)
-	return source{key: t.Digest, open: func(context.Context) (inspection.Image, error) {
+	return imageSource{key: t.Digest, open: func(context.Context) (inspection.Image, error) {
 		return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, nil
 	}}, err
 }
 
-// boxOf reads box=x1,y1,x2,y2 in px, all of the picture without it, and width. What lies outside the picture is cut
-// off.
-func boxOf(r *http.Request) (part, error) {
+// boxOf parses width and box=x1,y1,x2,y2 in px. The box defaults to the whole image and is clipped to it.
+func boxOf(r *http.Request) (cropFunc, error) {
 	q := r.URL.Query()
-	width := largestView
+	width := maxViewSize
 	if text := q.Get("width"); text != "" {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > largestView {
-			return nil, fmt.Errorf("%w: width %q: give 1 to %d px", inspection.ErrInvalid, text, largestView)
+		if err != nil || n < 1 || n > maxViewSize {
+			return nil, fmt.Errorf("%w: width %q: give 1 to %d px", inspection.ErrInvalid, text, maxViewSize)
 		}
 		width = n
 	}
 	text := q.Get("box")
 	if text == "" {
-		return func(picture image.Point) (image.Rectangle, image.Point, error) {
-			return image.Rectangle{Max: picture}, within(picture, width), nil
+		return func(full image.Point) (image.Rectangle, image.Point, error) {
+			return image.Rectangle{Max: full}, fitWithin(full, width), nil
 		}, nil
 	}
 	var at [4]float64
@@ -129,30 +128,30 @@ func boxOf(r *http.Request) (part, error) {
 		}
 	}
 	if len(numbers) != len(at) {
-		return nil, fmt.Errorf("%w: box %q: give x1,y1,x2,y2 in pixels of the picture", inspection.ErrInvalid, text)
+		return nil, fmt.Errorf("%w: box %q: give x1,y1,x2,y2 in pixels of the image", inspection.ErrInvalid, text)
 	}
 	box := image.Rectangle{
 		Min: image.Pt(int(math.Floor(at[0])), int(math.Floor(at[1]))), Max: image.Pt(int(math.Ceil(at[2])), int(math.Ceil(at[3]))),
 	}
-	return func(picture image.Point) (image.Rectangle, image.Point, error) {
-		inside := box.Intersect(image.Rectangle{Max: picture})
+	return func(full image.Point) (image.Rectangle, image.Point, error) {
+		inside := box.Intersect(image.Rectangle{Max: full})
 		if inside.Empty() {
-			return inside, image.Point{}, fmt.Errorf("%w: box %q holds nothing of a picture of %d x %d px", inspection.ErrInvalid, text, picture.X, picture.Y)
+			return inside, image.Point{}, fmt.Errorf("%w: box %q is outside an image of %d x %d px", inspection.ErrInvalid, text, full.X, full.Y)
 		}
-		return inside, within(inside.Size(), width), nil
+		return inside, fitWithin(inside.Size(), width), nil
 	}, nil
 }
 
-// within returns a size of the same shape that is no wider than width and no higher than largestView.
-func within(size image.Point, width int) image.Point {
-	scale := min(1, float64(width)/float64(size.X), largestView/float64(size.Y))
+// fitWithin returns a size of the same shape that is no wider than width and no higher than maxViewSize.
+func fitWithin(size image.Point, width int) image.Point {
+	scale := min(1, float64(width)/float64(size.X), maxViewSize/float64(size.Y))
 	side := func(px int) int { return max(1, int(math.Round(scale*float64(px)))) }
 	return image.Pt(side(size.X), side(size.Y))
 }
 
-// tileOf reads a tile's level, column and row. The highest level has the picture's own pixels, each lower one half as
+// tileOf reads a tile's level, column and row. The highest level has the image's own pixels, each lower one half as
 // many a side, and level 0 is one pixel.
-func tileOf(r *http.Request) (part, error) {
+func tileOf(r *http.Request) (cropFunc, error) {
 	level, err := strconv.Atoi(r.PathValue("level"))
 	x, y, _ := strings.Cut(r.PathValue("place"), "_")
 	column, errX := strconv.Atoi(x)
@@ -160,22 +159,22 @@ func tileOf(r *http.Request) (part, error) {
 	if errors.Join(err, errX, errY) != nil || min(level, column, row) < 0 || max(level, column, row) > 1<<16 {
 		return nil, fmt.Errorf("%w: tile %s/%s: ask for tiles/LEVEL/COLUMN_ROW, counted from 0", inspection.ErrInvalid, r.PathValue("level"), r.PathValue("place"))
 	}
-	return func(picture image.Point) (image.Rectangle, image.Point, error) {
-		down := bits.Len(uint(max(picture.X, picture.Y)-1)) - level // halvings
+	return func(full image.Point) (image.Rectangle, image.Point, error) {
+		down := bits.Len(uint(max(full.X, full.Y)-1)) - level // halvings
 		if down >= 0 {
 			side := tileSize << down
-			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).Intersect(image.Rectangle{Max: picture})
+			box := image.Rect(column*side, row*side, (column+1)*side, (row+1)*side).Intersect(image.Rectangle{Max: full})
 			if !box.Empty() {
 				up := 1<<down - 1
 				return box, image.Pt((box.Dx()+up)>>down, (box.Dy()+up)>>down), nil
 			}
 		}
-		return image.Rectangle{}, image.Point{}, fmt.Errorf("%w: a picture of %d x %d px has no tile %d/%d_%d", inspection.ErrNotFound, picture.X, picture.Y, level, column, row)
+		return image.Rectangle{}, image.Point{}, fmt.Errorf("%w: an image of %d x %d px has no tile %d/%d_%d", inspection.ErrNotFound, full.X, full.Y, level, column, row)
 	}, nil
 }
 
-// viewer decodes and cuts on one thread, which gives way to judging (ADR 0012). Decoded pictures are held for a while,
-// because tiles of one picture are asked for together.
+// viewer decodes and crops on one low-priority thread (ADR 0012). It caches decoded images, because an image's tiles
+// are requested together.
 type viewer struct {
 	limits  imaging.Limits
 	log     *slog.Logger
@@ -187,28 +186,28 @@ type viewer struct {
 
 type viewJob struct {
 	ctx   context.Context
-	from  source
-	part  part
-	reply chan<- viewed // has room
+	from  imageSource
+	crop  cropFunc
+	reply chan<- viewResult // buffered
 }
 
-type viewed struct {
+type viewResult struct {
 	jpeg []byte
 	err  error
 }
 
 func newViewer(maxPixels int64, log *slog.Logger, closing <-chan struct{}) *viewer {
-	return &viewer{limits: imaging.Limits{MaxPixels: int(maxPixels)}, log: log, jobs: make(chan viewJob, viewsWaiting), closing: closing}
+	return &viewer{limits: imaging.Limits{MaxPixels: int(maxPixels)}, log: log, jobs: make(chan viewJob, maxQueuedViews), closing: closing}
 }
 
-// view returns a part of a picture as JPEG. ErrOverloaded where too many wait.
-func (v *viewer) view(ctx context.Context, from source, wanted part) ([]byte, error) {
+// view returns a part of an image as JPEG. ErrOverloaded where too many wait.
+func (v *viewer) view(ctx context.Context, from imageSource, wanted cropFunc) ([]byte, error) {
 	v.start.Do(func() { v.running.Go(v.run) }) // most nodes of a line never show anything
-	reply := make(chan viewed, 1)
+	reply := make(chan viewResult, 1)
 	select {
 	case v.jobs <- viewJob{ctx, from, wanted, reply}:
 	default:
-		return nil, fmt.Errorf("%w: %d views wait already: ask again", inspection.ErrOverloaded, viewsWaiting)
+		return nil, fmt.Errorf("%w: %d views are queued: try again", inspection.ErrOverloaded, maxQueuedViews)
 	}
 	select {
 	case got := <-reply:
@@ -228,63 +227,63 @@ func (v *viewer) wait() {
 
 func (v *viewer) run() {
 	if err := imaging.Yield(); err != nil {
-		v.log.Warn("pictures for browsers are cut with the priority of judging", "err", err)
+		v.log.Warn("cannot lower the priority of the image viewer's thread", "err", err)
 	}
 	worker, missing := imaging.NewWorker(v.limits)
 	if missing == nil {
 		defer worker.Close()
 	}
-	var held shown
-	defer func() { held.drop(0, 0) }()
-	idle := time.NewTimer(heldFor)
+	var held imageCache
+	defer func() { held.evict(0, 0) }()
+	idle := time.NewTimer(cacheTTL)
 	defer idle.Stop()
 	for {
 		select {
 		case <-v.closing:
 			return
 		case <-idle.C:
-			held.drop(0, 0)
+			held.evict(0, 0)
 		case j := <-v.jobs:
-			got := viewed{err: j.ctx.Err()} // nobody waits any more: a browser that moved on
+			got := viewResult{err: j.ctx.Err()} // skip requests that the browser has cancelled
 			if got.err == nil {
 				got.err = missing
 			}
 			if got.err == nil {
-				got.err = inspection.Guard(func() error { got = held.cut(worker, j); return got.err })
+				got.err = inspection.Guard(func() error { got = held.crop(worker, j); return got.err })
 			}
 			j.reply <- got
-			idle.Reset(heldFor)
+			idle.Reset(cacheTTL)
 		}
 	}
 }
 
-// shown is the decoded pictures, the last used first.
-type shown []decoded
+// imageCache holds decoded images, most recently used first.
+type imageCache []cachedImage
 
-type decoded struct {
-	key     string
-	picture *imaging.Picture
+type cachedImage struct {
+	key   string
+	image *imaging.Picture
 }
 
-func (s *shown) cut(worker *imaging.Worker, j viewJob) viewed {
+func (s *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
 	p, err := s.get(worker, j)
 	if err != nil {
-		return viewed{err: err}
+		return viewResult{err: err}
 	}
-	box, size, err := j.part(image.Pt(p.Width(), p.Height()))
+	box, size, err := j.crop(image.Pt(p.Width(), p.Height()))
 	if err != nil {
-		return viewed{err: err}
+		return viewResult{err: err}
 	}
 	jpeg, err := worker.JPEG(p, box, size)
-	return viewed{jpeg, err}
+	return viewResult{jpeg, err}
 }
 
-func (s *shown) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, error) {
+func (s *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, error) {
 	for i, d := range *s {
 		if d.key == j.from.key {
 			copy((*s)[1:i+1], (*s)[:i])
 			(*s)[0] = d
-			return d.picture, nil
+			return d.image, nil
 		}
 	}
 	im, err := j.from.open(j.ctx)
@@ -296,18 +295,17 @@ func (s *shown) get(worker *imaging.Worker, j viewJob) (*imaging.Picture, error)
 		p.Close()
 		return nil, fmt.Errorf("show image: %w", err)
 	}
-	*s = append(shown{{j.from.key, p}}, *s...)
-	s.drop(2, heldBytes)
+	*s = append(imageCache{{j.from.key, p}}, *s...)
+	s.evict(2, cacheBytes)
 	return p, nil
 }
 
-// drop frees the pictures that were not used for longest: all but the first few where the rest is more than so many
-// bytes.
-func (s *shown) drop(few, most int) {
+// evict frees the least recently used images until they fit in most bytes, but always keeps the first few.
+func (s *imageCache) evict(few, most int) {
 	for i, d := range *s {
-		if most -= len(d.picture.Bytes()); i >= few && most < 0 {
+		if most -= len(d.image.Bytes()); i >= few && most < 0 {
 			for _, d := range (*s)[i:] {
-				d.picture.Close()
+				d.image.Close()
 			}
 			*s = (*s)[:i]
 			return

@@ -411,7 +411,7 @@ func TestWhatIsKnownOfAMemberAges(t *testing.T) {
 		{"long ago", 200 * ms, 0, said, 120 * ms}, // by gossip
 		{"never said anything", time.Hour, 0, inspection.Forecast{}, 130 * ms},
 	} {
-		p := &peerState{member: cluster.Member{Load: cluster.Load{Wait: 100 * ms}}}
+		p := &peerState{member: cluster.Member{Load: inspection.Load{Wait: 100 * ms}}}
 		q := &quote{forecast: c.said, at: now.Add(-c.age)}
 		for range c.sent {
 			p.backlog.add(c.said.Each, now)

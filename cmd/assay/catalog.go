@@ -15,8 +15,8 @@ import (
 func (a *app) modelsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "models [name[@version]]",
-		Short:   "Show the node's models and where each stands, or one with its manifest",
-		Long:    "Show the node's models and where each stands, or one with its manifest.\n\n" + asksOnly,
+		Short:   "List the node's models, or show one with its manifest",
+		Long:    "List the node's models and their state, or show one with its manifest.\n\n" + exitStatusHelp,
 		Example: "  assay models\n  assay models pcb-pair@1",
 		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,7 +64,7 @@ func (a *app) modelsCommand() *cobra.Command {
 
 func (a *app) modelTable(models []*assayv1.Model) error {
 	var rows [][]string
-	said := messages{}
+	notes := messages{}
 	for _, m := range models {
 		var inputs []string
 		for _, in := range m.GetInputs() {
@@ -78,16 +78,16 @@ func (a *app) modelTable(models []*assayv1.Model) error {
 		rows = append(rows, []string{name, active, strings.ToLower(trimEnum(m.GetState().String(), "MODEL_STATE_")), m.GetTask(), cli.Dash(m.GetProvider()),
 			fmt.Sprintf("%.12s", m.GetRef().GetDigest()), strings.Trim(fmt.Sprint(m.GetBatchSizes()), "[]"), strings.Join(inputs, ", ")})
 		if text := m.GetDescription(); text != "" {
-			said.add(name, "made for: "+text)
+			notes.add(name, "made for: "+text)
 		}
-		said.add(name, m.GetMessage())
+		notes.add(name, m.GetMessage())
 	}
 	err := a.PrintGrid([]cli.Column{{Name: "MODEL", Width: 32}, {Name: "ACTIVE"}, {Name: "STATE"}, {Name: "TASK", Drop: 1}, {Name: "RUNS ON"},
 		{Name: "DIGEST", Drop: 2}, {Name: "BATCHES", Drop: 3}, {Name: "INPUT"}}, rows)
-	return errors.Join(err, a.printMessages(said))
+	return errors.Join(err, a.printMessages(notes))
 }
 
-// messages are what is to be said of a table's rows, each on lines of its own below it.
+// messages are notes on a table's rows, printed below it.
 type messages [][2]string
 
 func (m *messages) add(name, text string) {
@@ -98,12 +98,12 @@ func (m *messages) add(name, text string) {
 
 func (a *app) printMessages(m messages) error {
 	var b strings.Builder
-	for i, said := range m {
+	for i, notes := range m {
 		if i == 0 {
 			b.WriteString("\n")
 		}
-		lines := strings.Split(strings.TrimSpace(said[1]), "\n")
-		fmt.Fprintf(&b, "%s: %s\n", cli.Plain(said[0]), cli.Plain(lines[0]))
+		lines := strings.Split(strings.TrimSpace(notes[1]), "\n")
+		fmt.Fprintf(&b, "%s: %s\n", cli.Plain(notes[0]), cli.Plain(lines[0]))
 		for _, l := range lines[1:] {
 			fmt.Fprintf(&b, "    %s\n", cli.Plain(strings.TrimSpace(l)))
 		}
@@ -115,9 +115,9 @@ func (a *app) printMessages(m messages) error {
 func (a *app) recipesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "recipes [name]",
-		Short: "Show the node's recipes at their current revision, or one with its text",
-		Long: "Show the node's recipes at their current revision, or one with its text. What is wrong with a recipe, or with a newer\n" +
-			"file of it that was not taken, stands below the table.\n\n" + asksOnly,
+		Short: "List the node's recipes, or show one with its YAML",
+		Long: "List the node's recipes at their current revision, or show one with its YAML. Errors in recipes and\n" +
+			"rejected files are listed below the table.\n\n" + exitStatusHelp,
 		Example: "  assay recipes\n  assay recipes my-product",
 		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -152,7 +152,7 @@ func (a *app) recipesCommand() *cobra.Command {
 	}
 }
 
-// listRecipes shows the recipes, and after them what is wrong with files that were not taken.
+// listRecipes prints the recipes, then the rejected files.
 func (a *app) listRecipes(resp *assayv1.ListRecipesResponse) error {
 	if a.JSON {
 		for _, r := range resp.GetRecipes() {
@@ -170,19 +170,19 @@ func (a *app) listRecipes(resp *assayv1.ListRecipesResponse) error {
 	case len(resp.GetRecipes()) > 0:
 		err = a.recipeTable(resp.GetRecipes())
 	case len(resp.GetProblems()) > 0:
-		fmt.Fprintln(a.Out, "No recipe is in force.")
+		fmt.Fprintln(a.Out, "No recipe is active.")
 	default:
 		fmt.Fprintln(a.Out, "No recipe. Put one into the node's recipes.dir; README shows how.")
 	}
 	for _, p := range resp.GetProblems() {
-		fmt.Fprintf(a.Out, "\nNot taken: %s\n", p)
+		fmt.Fprintf(a.Out, "\nRejected: %s\n", p)
 	}
 	return err
 }
 
 func (a *app) recipeTable(recipes []*assayv1.Recipe) error {
 	var rows [][]string
-	said := messages{}
+	notes := messages{}
 	for _, r := range recipes {
 		ready := "no"
 		if r.GetReady() {
@@ -191,9 +191,9 @@ func (a *app) recipeTable(recipes []*assayv1.Recipe) error {
 		name := r.GetRef().GetName()
 		rows = append(rows, []string{name, fmt.Sprint(r.GetRef().GetRevision()), ready, r.GetBudget().AsDuration().String(), verdictName(r.GetFallback()),
 			fmt.Sprint(len(r.GetReferences())), fmt.Sprintf("%.12s", r.GetRef().GetDigest()), r.GetModelSelector() + " -> " + cli.Dash(r.GetModel().GetVersion())})
-		said.add(name, r.GetMessage())
+		notes.add(name, r.GetMessage())
 	}
 	err := a.PrintGrid([]cli.Column{{Name: "RECIPE", Width: 32}, {Name: "REVISION", Drop: 1}, {Name: "READY"}, {Name: "BUDGET"}, {Name: "FALLBACK"},
 		{Name: "REFERENCES", Drop: 2}, {Name: "DIGEST", Drop: 3}, {Name: "MODEL"}}, rows)
-	return errors.Join(err, a.printMessages(said))
+	return errors.Join(err, a.printMessages(notes))
 }

@@ -16,7 +16,7 @@ func TestRecipesNamesFilesThatWereNotTaken(t *testing.T) {
 		want     string
 	}{
 		{nil, false, "No recipe. Put one into the node's recipes.dir; README shows how.\n"},
-		{[]string{"a.yaml: no budget"}, false, "No recipe is in force.\n\nNot taken: a.yaml: no budget\n"},
+		{[]string{"a.yaml: no budget"}, false, "No recipe is active.\n\nRejected: a.yaml: no budget\n"},
 		{[]string{"a.yaml: no budget"}, true, "{\"problems\":[\"a.yaml: no budget\"]}\n"},
 	} {
 		var out bytes.Buffer

@@ -24,9 +24,9 @@ import (
 func (a *app) certsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certs",
-		Short: "Show and make certificates: the node's own, and those by which callers prove who they are",
-		Long: "Show and make certificates: the node's own, and those by which callers prove who they are instead of by a key. This is an admin's, as\n" +
-			"'assay keys' is.\n\n" + asksOnly,
+		Short: "Manage the CA and client certificates",
+		Long: "Manage the CA and client certificates, which callers can use instead of keys. Requires the admin\n" +
+			"role: see 'assay keys --help'.\n\n" + exitStatusHelp,
 		Args: cli.Args(0, 0, "show, issue, revoke, export or replace-ca"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -34,15 +34,15 @@ func (a *app) certsCommand() *cobra.Command {
 	return cmd
 }
 
-// withCertificates asks the node about certificates.
-func (a *app) withCertificates(cmd *cobra.Command, doing string, ask func(context.Context, assayv1.CertificateServiceClient) error) error {
-	return with(a, cmd, doing, assayv1.NewCertificateServiceClient, ask)
+// withCertificates calls CertificateService.
+func (a *app) withCertificates(cmd *cobra.Command, doing string, call func(context.Context, assayv1.CertificateServiceClient) error) error {
+	return with(a, cmd, doing, assayv1.NewCertificateServiceClient, call)
 }
 
 func (a *app) showCertsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show",
-		Short: "Show the CA, the node's certificate, and who has one",
+		Short: "Show the CA, the node's certificate and the issued certificates",
 		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCertificates(cmd, "show certificates", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
@@ -60,10 +60,10 @@ func (a *app) showCertsCommand() *cobra.Command {
 }
 
 func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
-	err := a.Table("WHAT\tNAME\tENDS\tSHA-256", func(w io.Writer) {
+	err := a.Table("WHAT\tNAME\tEXPIRES\tSHA-256", func(w io.Writer) {
 		for _, part := range []struct{ what, text string }{{"trust", r.GetCa()}, {"node", r.GetNode()}} {
 			for _, c := range certificates(part.text) {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%x\n", part.what, c.Subject.CommonName, ends(c.NotAfter), sha256.Sum256(c.Raw))
+				fmt.Fprintf(w, "%s\t%s\t%s\t%x\n", part.what, c.Subject.CommonName, formatExpiry(c.NotAfter), sha256.Sum256(c.Raw))
 			}
 		}
 	})
@@ -75,16 +75,16 @@ func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
 		for _, ip := range c.IPAddresses {
 			names = append(names, ip.String())
 		}
-		fmt.Fprintf(a.Out, "The node may be called by %s.\n", strings.Join(names, ", "))
+		fmt.Fprintf(a.Out, "The node's certificate is valid for %s.\n", strings.Join(names, ", "))
 	}
 	if len(r.GetIssued()) == 0 {
-		fmt.Fprintln(a.Out, "Nobody has a certificate: make one with 'assay certs issue NAME --role ROLE'.")
+		fmt.Fprintln(a.Out, "No certificates were issued: create one with 'assay certs issue NAME --role ROLE'.")
 		return nil
 	}
 	fmt.Fprintln(a.Out)
-	return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tENDS\tSERIAL", func(w io.Writer) {
+	return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tSERIAL", func(w io.Writer) {
 		for _, c := range r.GetIssued() {
-			end := ends(c.GetExpires().AsTime())
+			end := formatExpiry(c.GetExpires().AsTime())
 			if c.GetRevoked() != nil {
 				end = "revoked"
 			}
@@ -94,8 +94,8 @@ func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
 	})
 }
 
-// ends shows the end of a certificate. X.509 writes the last second of the year 9999 where there is none.
-func ends(at time.Time) string {
+// formatExpiry formats a certificate's expiry. X.509 uses the year 9999 for "never".
+func formatExpiry(at time.Time) string {
 	if at.Year() == 9999 {
 		return "never"
 	}
@@ -121,12 +121,12 @@ func (a *app) issueCertCommand() *cobra.Command {
 	var hosts []string
 	cmd := &cobra.Command{
 		Use:   "issue NAME",
-		Short: "Make a certificate and its private key",
-		Long: "Make a certificate by which somebody proves who he is, and its private key. They are written into two files; a third has what he must\n" +
-			"trust to know the node.\n\n" + asksOnly,
+		Short: "Issue a certificate and its private key",
+		Long: "Issue a certificate. Three files are written: the certificate, its private key, and the CA\n" +
+			"certificate that verifies the node.\n\n" + exitStatusHelp,
 		Example: "  assay certs issue top --role camera --line L3             # top.crt, top.key, top.ca.crt\n" +
 			"  assay certs issue node2 --role node --host 10.0.0.6",
-		Args: cli.Args(1, 1, "the name of who gets it"),
+		Args: cli.Args(1, 1, "the holder's name"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			want.Name = args[0]
 			if expires != "" {
@@ -138,9 +138,9 @@ func (a *app) issueCertCommand() *cobra.Command {
 				out = want.GetName()
 			}
 			files := []string{out + ".crt", out + ".key", out + ".ca.crt"}
-			for _, name := range files { // before there is a key that nobody gets
+			for _, name := range files { // check first: the key is returned only once
 				if _, err := os.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
-					return fmt.Errorf("%s is there already, or cannot be written: remove it, or name other files with --out", name)
+					return fmt.Errorf("%s already exists, or cannot be written: remove it, or name other files with --out", name)
 				}
 			}
 			return a.withCertificates(cmd, "make a certificate", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
@@ -153,27 +153,27 @@ func (a *app) issueCertCommand() *cobra.Command {
 						return fmt.Errorf("%w: revoke the certificate with 'assay certs revoke %s', and make another", err, want.GetName())
 					}
 				}
-				fmt.Fprintf(a.Out, "Wrote %s. The key is a secret: bring it to its place, and keep no copy.\n", strings.Join(files, ", "))
+				fmt.Fprintf(a.Out, "Wrote %s. The key is a secret: move it to its holder, and keep no copy.\n", strings.Join(files, ", "))
 				return nil
 			})
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&want.Role, "role", "", "what he may do: camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)")
-	f.StringSliceVar(&want.Lines, "line", nil, "lines that he has to do with (default: all)")
-	f.StringVar(&want.Station, "station", "", "for a camera: the station by which it must call itself (default: any)")
+	f.StringVar(&want.Role, "role", "", "role: camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)")
+	f.StringSliceVar(&want.Lines, "line", nil, "limit access to these lines (default: all)")
+	f.StringVar(&want.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&want.Camera, "camera", "", "for a camera: its name (default: any)")
-	f.StringSliceVar(&hosts, "host", nil, "for a node: names and addresses by which it is called")
-	f.StringVar(&expires, "expires", "", "when it ends, RFC 3339 such as 2027-12-31T00:00:00Z (default: in 50 years; a line stops with its camera's certificate)")
-	f.StringVar(&out, "out", "", "beginning of the files' names (default: NAME)")
+	f.StringSliceVar(&hosts, "host", nil, "for a node: its host names and addresses")
+	f.StringVar(&expires, "expires", "", "expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: in 50 years; an expired camera certificate stops its line)")
+	f.StringVar(&out, "out", "", "prefix of the file names (default: NAME)")
 	return cmd
 }
 
 func (a *app) revokeCertCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke NAME|SERIAL",
-		Short: "End all certificates of a name or the one with a serial number, and every call that goes by them",
-		Args:  cli.Args(1, 1, "the name of who has it, or its serial number"),
+		Short: "Revoke certificates by name or serial number, and cancel their calls",
+		Args:  cli.Args(1, 1, "the holder's name or a serial number"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withCertificates(cmd, "revoke a certificate", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				_, err := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: args[0]})
@@ -189,7 +189,7 @@ func (a *app) revokeCertCommand() *cobra.Command {
 func (a *app) exportCACommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "export",
-		Short:   "Print what callers must trust to know the node, as PEM",
+		Short:   "Print the CA certificates that verify the node, as PEM",
 		Example: "  assay certs export > ca.crt",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -208,20 +208,20 @@ func (a *app) replaceCACommand() *cobra.Command {
 	var overlap time.Duration
 	cmd := &cobra.Command{
 		Use:   "replace-ca",
-		Short: "Make a new CA, because somebody may have the old one's key",
-		Long: "Make a new CA, because somebody may have the old one's key. For the time of the overlap both count: give each caller a new credential\n" +
-			"meanwhile.\n\n" + asksOnly,
+		Short: "Replace the CA, for example after its key was compromised",
+		Long: "Replace the CA, for example after its key was compromised. Both CAs are valid during the overlap:\n" +
+			"give every caller a new credential in that time.\n\n" + exitStatusHelp,
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withCertificates(cmd, "replace the CA", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
 				if err == nil {
-					fmt.Fprintf(a.Out, "There is a new CA. Callers who know only the old one are let in until %s.\n", time.Now().Add(overlap).Format("2006-01-02 15:04"))
+					fmt.Fprintf(a.Out, "The CA was replaced. The old one stays valid until %s.\n", time.Now().Add(overlap).Format("2006-01-02 15:04"))
 				}
 				return err
 			})
 		},
 	}
-	cmd.Flags().DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA counts too; 0: every caller is refused until he has a new credential")
+	cmd.Flags().DurationVar(&overlap, "overlap", 30*24*time.Hour, "how long the old CA stays valid (0: refuse all callers until they have new credentials)")
 	return cmd
 }

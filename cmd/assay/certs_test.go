@@ -19,7 +19,7 @@ func TestCertsAreMadeShownAndRevoked(t *testing.T) {
 		return out, errs
 	}
 	out, _ := certs(0, "show")
-	contains(t, out, "trust", "Assay CA", "never", "called by", "localhost", "Nobody has a certificate")
+	contains(t, out, "trust", "Assay CA", "never", "is valid for", "localhost", "No certificates were issued")
 
 	files := filepath.Join(dir, "top")
 	issue := []string{"issue", "top", "--role", "camera", "--line", "L3", "--out", files}
@@ -29,7 +29,7 @@ func TestCertsAreMadeShownAndRevoked(t *testing.T) {
 		t.Errorf("what was written is no pair: %v", err)
 	}
 	_, errs := certs(1, issue...)
-	contains(t, errs, "is there already", "--out")
+	contains(t, errs, "already exists", "--out")
 	ca, err := os.ReadFile(files + ".ca.crt")
 	if err != nil {
 		t.Fatal(err)

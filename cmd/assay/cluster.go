@@ -17,11 +17,13 @@ import (
 func (a *app) clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Show the nodes that judge together, as the one that is asked knows them",
-		Long: "Show the nodes that judge together, as the one that is asked knows them: that one first, then those that are alive.\n" +
-			"What the others have to do is up to a second old; a node that dies is gone after 4 to 8 seconds.\n\n" +
-			"The second table shows which recipes each can judge. A frame is shared only by nodes that have the same recipe and model.\n\n" +
-			"Exit status: 0 the node answered, 3 something keeps nodes apart or they differ, 1 an error, 2 wrong usage.",
+		Short: "Show the cluster's members and their load",
+		Long: "Show the queried node, then its live peers. Peer load is up to a second old. A failed node\n" +
+			"disappears after 4 to 8 seconds.\n\n" +
+			"The second table shows each node's ready recipes. Frames are shared only between nodes with the same\n" +
+			"recipe and model.\n\n" +
+			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 membership problems or differences between\n" +
+			"nodes.",
 		Example: "  assay cluster\n  assay --addr 10.0.0.5:7070 cluster --json",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -52,9 +54,9 @@ func (a *app) clusterCommand() *cobra.Command {
 	}
 	cmd.AddCommand(a.withSecretFile(&cobra.Command{
 		Use:   "invite",
-		Short: "Print a file by which one new node may join, within an hour",
-		Long: "Print a file by which one new node may join, once, within an hour: 'assayd join FILE' takes it there. It is a secret. This is an admin's,\n" +
-			"as 'assay keys' is.\n\n" + asksOnly,
+		Short: "Create an invitation for one new node, valid for an hour",
+		Long: "Create a single-use invitation that is valid for an hour. Run 'assayd join FILE' with it on the new\n" +
+			"node, and keep it secret. Requires the admin role: see 'assay keys --help'.\n\n" + exitStatusHelp,
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withAccess(cmd, "invite a node", func(ctx context.Context, c assayv1.AccessServiceClient) error {
@@ -73,10 +75,10 @@ func (a *app) clusterCommand() *cobra.Command {
 func (a *app) forgetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "forget {NODE | LINE/STATION/CAMERA}",
-		Short: "Stop waiting for a node or a camera that is gone for good",
+		Short: "Stop waiting for a node or a camera that is permanently gone",
 		Long: "A node that died may have results that the shared database lacks, so earlier parts of its stations are IN_DOUBT.\n" +
 			"Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL was only on that node passes\n" +
-			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + asksOnly,
+			"by its earlier PASS. Make sure that the node is off, and not just cut off. This is for admins.\n\n" + exitStatusHelp,
 		Example: "  assay cluster forget node-b\n  assay cluster forget line-1/aoi/top",
 		Args:    cli.Args(1, 1, "a node or a camera"),
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -121,7 +123,7 @@ func (a *app) describeCluster(resp *assayv1.ListMembersResponse) error {
 		return err
 	}
 	if len(rows) == 1 && len(resp.GetWarnings()) == 0 {
-		_, err := fmt.Fprintln(a.Out, "\nThe node is alone. Name the others in its cluster.join, and in theirs.")
+		_, err := fmt.Fprintln(a.Out, "\nThe node is standalone. To form a cluster, list the nodes in cluster.join on each of them.")
 		return err
 	}
 	return nil

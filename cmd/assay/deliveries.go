@@ -22,14 +22,14 @@ func (a *app) deliveriesCommand() *cobra.Command {
 	var replay, from string
 	cmd := &cobra.Command{
 		Use:   "deliveries",
-		Short: "Show who is told of parts, and how far behind each is; or send again (--replay)",
-		Long: "Show who is told of parts (delivery.webhooks in the node's configuration), how far behind each is, and what it refused.\n" +
-			"With --replay NAME --from TIME parts that had a frame at that time or later are sent to it again.\n\n" + asksOnly,
+		Short: "Show the webhooks and their backlog, or resend parts (--replay)",
+		Long: "Show each webhook of delivery.webhooks with its backlog and rejected parts. --replay NAME --from\n" +
+			"TIME resends the parts that had a frame at or after that time.\n\n" + exitStatusHelp,
 		Example: "  assay deliveries\n  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (replay == "") != (from == "") {
-				return fmt.Errorf("%w: --replay and --from belong together: who, and from when on", errUsage)
+				return fmt.Errorf("%w: --replay and --from require each other: give both", errUsage)
 			}
 			conn, err := a.Dial()
 			if err != nil {
@@ -58,7 +58,7 @@ func (a *app) deliveriesCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&replay, "replay", "", "send parts to this webhook again")
-	cmd.Flags().StringVar(&from, "from", "", "those that had a frame at this time or later, RFC 3339 such as 2026-11-22T08:00:00Z")
+	cmd.Flags().StringVar(&from, "from", "", "start time of the replay, RFC 3339 such as 2026-11-22T08:00:00Z")
 	return cmd
 }
 
@@ -72,14 +72,14 @@ func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
 		return nil
 	}
 	if len(resp.GetDeliveries()) == 0 {
-		fmt.Fprintln(a.Out, "Nobody is told of parts: name a receiver in delivery.webhooks of the node's configuration.")
+		fmt.Fprintln(a.Out, "No webhook is configured: name a receiver in delivery.webhooks of the node's configuration.")
 		return nil
 	}
 	var cells [][]string
 	for _, d := range resp.GetDeliveries() {
-		state := "takes parts"
+		state := "ok"
 		if d.GetFailingSince() != nil {
-			state = fmt.Sprintf("takes nothing since %s: %s", timeOf(d.GetFailingSince()), d.GetLastError())
+			state = fmt.Sprintf("failing since %s: %s", timeOf(d.GetFailingSince()), d.GetLastError())
 		}
 		cells = append(cells, []string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state})
 	}
@@ -101,16 +101,16 @@ func (a *app) receiveCommand() *cobra.Command {
 	var file, listen string
 	cmd := &cobra.Command{
 		Use:   "receive --secret-file FILE",
-		Short: "Receive what a node tells of parts, and print a line for each message",
-		Long: "Receive what a node tells of parts, check the signature, and print a line for each message: a receiver to try\n" +
-			"delivery.webhooks with. It takes what is signed with a secret of the file, and ends with Ctrl-C.",
+		Short: "Run a test receiver for webhooks",
+		Long: "Run a test receiver for delivery.webhooks until Ctrl-C. It verifies each message's signature with\n" +
+			"the secret file, and prints one line per message.",
 		Example: "  (umask 077; openssl rand -base64 32 > mes.secret)\n" +
 			"  assay receive --secret-file mes.secret &\n" +
 			"  assayd --set 'delivery.webhooks=[{name: mes, url: \"http://127.0.0.1:7073/\", secret_file: mes.secret}]'",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {
-				return fmt.Errorf("%w: --secret-file names the file that the node's configuration names too: give it", errUsage)
+				return fmt.Errorf("%w: --secret-file is required: give the webhook's secret_file", errUsage)
 			}
 			text, err := os.ReadFile(file)
 			if err != nil {
@@ -128,7 +128,7 @@ func (a *app) receiveCommand() *cobra.Command {
 			return receive(cmd.Context(), lis, secrets, a.received)
 		},
 	}
-	cmd.Flags().StringVar(&file, "secret-file", "", "the webhook's secrets, one a line")
+	cmd.Flags().StringVar(&file, "secret-file", "", "file with the webhook's secrets, one per line")
 	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:7073", "host:port to listen on")
 	return cmd
 }
@@ -142,7 +142,7 @@ func (a *app) received(id string, p *assayv1.Part) error {
 	return err
 }
 
-// receive takes signed messages until ctx ends. One that take fails on is sent again by the node.
+// receive serves signed webhooks until ctx ends. If take fails, the node resends the message.
 func receive(ctx context.Context, lis net.Listener, secrets [][]byte, take func(id string, p *assayv1.Part) error) error {
 	srv := &http.Server{ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxEvent))
@@ -150,8 +150,9 @@ func receive(ctx context.Context, lis net.Listener, secrets [][]byte, take func(
 			err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)
 		}
 		if err != nil {
-			fmt.Fprintln(os.Stderr, "assay: a message is not believed:", err)
-			http.Error(w, err.Error(), http.StatusUnauthorized) // the secret may be set right: the node tries again
+			fmt.Fprintln(os.Stderr, "assay: rejected a message:", err)
+			// the node retries, so the secret can still be corrected
+			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
 		}
 		p := &assayv1.Part{}

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/chart"
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
-	"github.com/assay-vision/assay/cmd/assay/picture"
+	"github.com/assay-vision/assay/cmd/assay/imagefile"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -26,9 +26,9 @@ func (a *app) drawResult(ctx context.Context, client assayv1.ResultServiceClient
 		return err
 	}
 	if len(im.Data.Bytes()) == 0 {
-		return fmt.Errorf("result %s has no image to draw on (%s): of PASS frames a recipe keeps those that its keep.pass names", id, imageWord(r.GetImage()))
+		return fmt.Errorf("result %s has no image to draw on (%s): the recipe's keep.pass selects which PASS images are kept", id, imageColumn(r.GetImage()))
 	}
-	frame, err := picture.Frame(im)
+	frame, err := imagefile.Frame(im)
 	if err != nil {
 		return fmt.Errorf("the image of result %s cannot be drawn: %w", id, err)
 	}
@@ -43,8 +43,7 @@ func (a *app) drawResult(ctx context.Context, client assayv1.ResultServiceClient
 	return writeFile(file, func(w io.Writer) error { return chart.Frame(w, frame, foundBy(j), heat) })
 }
 
-// frameOf reads a result and its image as the camera sent it: without a byte where the node does not keep it. A result
-// is told before its image is written: one that comes still is waited for.
+// frameOf fetches a result and its original image, which is empty if it was not kept. It waits for a pending image.
 func (a *app) frameOf(ctx context.Context, client assayv1.ResultServiceClient, id string) (*assayv1.Result, inspection.Image, error) {
 	var resp *assayv1.GetResultResponse
 	for end := time.Now().Add(time.Minute); ; {
@@ -52,7 +51,7 @@ func (a *app) frameOf(ctx context.Context, client assayv1.ResultServiceClient, i
 		if resp, err = a.withImage(ctx, client, id); err != nil {
 			return nil, inspection.Image{}, err
 		}
-		if !toCome(resp) {
+		if !imagePending(resp) {
 			break
 		}
 		if time.Now().After(end) {
@@ -75,14 +74,14 @@ func (a *app) withImage(ctx context.Context, client assayv1.ResultServiceClient,
 	return resp, nil
 }
 
-// toCome reports whether a result's image will be kept and is not written yet.
-func toCome(resp *assayv1.GetResultResponse) bool {
+// imagePending reports whether a result's image will be kept and is not written yet.
+func imagePending(resp *assayv1.GetResultResponse) bool {
 	im := resp.GetResult().GetImage()
 	return len(resp.GetImage()) == 0 && im.GetSize() > 0 && im.GetState() == assayv1.ImageState_IMAGE_STATE_PENDING
 }
 
-// foundBy is what a judgement has to show. A class that the font lacks is known by its number, as in the table of
-// defects.
+// foundBy returns a judgement's annotations. They include the defect number, because the font may lack a class's
+// characters.
 func foundBy(j *assayv1.Judgement) []chart.Found {
 	var found []chart.Found
 	for _, d := range j.GetDefects() {

@@ -24,11 +24,11 @@ import (
 type evalOptions struct {
 	camera          cli.CameraFlags
 	task, normal    string
-	view, reference string // of pictures that state none
+	view, reference string // of images that state none
 	ious            []float64
 	reportAt        float64
-	ownFloor        bool          // reportAt was not given: the recipe's holds
-	wait            time.Duration // in which a picture must be judged
+	ownFloor        bool          // reportAt was not given: the recipe's applies
+	wait            time.Duration // in which an image must be judged
 	report, plot    string        // files; empty: none
 }
 
@@ -36,20 +36,22 @@ func (a *app) evalCommand() *cobra.Command {
 	var o evalOptions
 	cmd := &cobra.Command{
 		Use:   "eval set.json|folder",
-		Short: "Measure a recipe on a set with known truth through the running node",
-		Long: "Measure a recipe on a set with known truth through the running node: its pictures are sent as simulated frames, and what\n" +
-			"the model said of them is read back from the record. What is measured follows from the set's form:\n\n" +
-			"  detect    a COCO-format JSON file: average precision for each class at each --iou, and precision, recall and F at\n" +
-			"            the recipe's own thresholds (reject_at). File names are relative to the set's folder; an image may name its\n" +
-			"            template in \"reference\". What is left out of the file is said.\n" +
-			"  classify  a folder with a folder of pictures for each class, named as the model's labels: accuracy, macro F1, precision,\n" +
-			"            recall and F1 for each class, and the confusion matrix. The candidate with the highest score is the prediction;\n" +
-			"            where there is none, it counts as (none).\n" +
-			"  anomaly   a folder with a folder of pictures for each kind, one of them normal (--normal): AUROC of the pictures'\n" +
-			"            scores, for each kind and for all, and with masks and heatmaps AUROC and AUPRO of the pixels. Masks are\n" +
-			"            black and white, class numbers or VOC's colours: MVTec AD's form (test/KIND/x.png, ground_truth/KIND/x_mask.png),\n" +
-			"            or x_mask.png beside x.png, or x.png beside x.jpg. A picture's score is that of its strongest candidate, else 0.\n\n" +
-			"Exit status: 0 every picture was judged by the model, 3 not so, 1 an error, 2 wrong usage.",
+		Short: "Evaluate a recipe on a labelled data set",
+		Long: "Evaluate a recipe on a labelled data set. The images are sent to the running node as simulated\n" +
+			"frames, and the results are read back. The layout of the set selects the task:\n\n" +
+			"  detect    A COCO JSON file. Reports average precision per class at each --iou, and precision,\n" +
+			"            recall and F at the recipe's reject_at. File names are relative to the set's folder.\n" +
+			"            An image may name its template in \"reference\". Skipped entries are reported.\n" +
+			"  classify  One folder per class, named as the model's labels. Reports accuracy, macro F1,\n" +
+			"            per-class precision, recall and F1, and the confusion matrix. The prediction is the\n" +
+			"            candidate with the highest score, or (none).\n" +
+			"  anomaly   One folder per defect type, and one of normal images (--normal). Reports image AUROC\n" +
+			"            per type and overall; with masks and heatmaps also pixel AUROC and AUPRO. An image's\n" +
+			"            score is that of its strongest candidate, or 0. Masks are binary, class numbers or VOC\n" +
+			"            colours, in MVTec AD's layout (test/KIND/x.png, ground_truth/KIND/x_mask.png),\n" +
+			"            as x_mask.png beside x.png, or as x.png beside x.jpg.\n\n" +
+			"Exit status: 0 the model judged every image, 1 an error, 2 wrong usage, 3 some images were not\n" +
+			"judged.",
 		Example: "  assay eval --recipe my-product --iou 0.33,0.5 --plot curves.png my-set/annotations.json\n" +
 			"  assay eval --recipe steel --report steel.json --plot confusion.png my-classes/\n" +
 			"  assay eval --recipe tiles --normal MT_Free my-tiles/\n" +
@@ -65,14 +67,14 @@ func (a *app) evalCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.camera.Register(f, "eval")
-	f.StringVar(&o.task, "task", "", "detect, classify or anomaly (default: by the set's form, and a folder by the model's task)")
-	f.StringVar(&o.normal, "normal", "", "anomaly: the folder of normal pictures (default: "+strings.Join(eval.DefaultNormal(), " or ")+")")
-	f.StringVar(&o.view, "view", "", "view of pictures that state none")
-	f.StringVar(&o.reference, "reference", "", "reference key of pictures that state none")
-	f.Float64SliceVar(&o.ious, "iou", []float64{0.5}, "detect: overlaps above which a detection is right, such as 0.33,0.5; what is called is counted at the first")
+	f.StringVar(&o.task, "task", "", "detect, classify or anomaly (default: from the set's layout and the model's task)")
+	f.StringVar(&o.normal, "normal", "", "anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")")
+	f.StringVar(&o.view, "view", "", "view of images that state none")
+	f.StringVar(&o.reference, "reference", "", "reference key of images that state none")
+	f.Float64SliceVar(&o.ious, "iou", []float64{0.5}, "detect: IoU thresholds, such as 0.33,0.5; precision and recall use the first")
 	f.Float64Var(&o.reportAt, "report-at", 0, "detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)")
-	f.DurationVar(&o.wait, "wait", time.Minute, "time in which a picture must be judged; stands for the recipe's budget")
-	f.StringVar(&o.report, "report", "", "file for the report as JSON, beside the table")
+	f.DurationVar(&o.wait, "wait", time.Minute, "time limit per image; overrides the recipe's budget")
+	f.StringVar(&o.report, "report", "", "also write the report to this file as JSON")
 	f.StringVar(&o.plot, "plot", "", "file for a PNG: precision-recall curves, the confusion matrix, or ROC curves")
 	_ = f.MarkHidden("budget")
 	return cmd
@@ -102,7 +104,7 @@ func (o evalOptions) check() error {
 	return nil
 }
 
-// evalRun is what a set's pictures met on the node.
+// evalRun is the state of one evaluation.
 type evalRun struct {
 	path   string // of the set
 	set    eval.Set
@@ -110,7 +112,7 @@ type evalRun struct {
 	floor  float64  // the recipe's report_at
 	model  *assayv1.ModelRef
 	recipe *assayv1.RecipeRef
-	raw    *assayv1.ProfileModelResponse // nil: it could not be had
+	raw    *assayv1.ProfileModelResponse // nil: unavailable
 	sum    *cli.Tally
 }
 
@@ -168,7 +170,7 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 	return errors.Join(a.reportEval(o, run, f), sum.Check())
 }
 
-// prepareEval holds the set against the recipe and its model, before a picture is sent.
+// prepareEval checks the set against the recipe and its model, before an image is sent.
 func (a *app) prepareEval(ctx context.Context, conn *grpc.ClientConn, o evalOptions, run *evalRun) error {
 	if err := a.checkRecipe(ctx, conn, o, run); err != nil {
 		return err
@@ -178,7 +180,7 @@ func (a *app) prepareEval(ctx context.Context, conn *grpc.ClientConn, o evalOpti
 		return err
 	}
 	if task := eval.Task(m.GetTask()); o.task == "" && task != run.set.Task && (task == eval.Classify || task == eval.Anomaly) {
-		// What a folder is for, its form can only suggest: a classifier may have a class "good".
+		// A folder's layout is ambiguous: a classifier may have a class "good".
 		if run.set, err = eval.Read(run.path, task, o.normal); err != nil {
 			return fmt.Errorf("model %s@%s is for the task %s: %w", run.model.GetName(), run.model.GetVersion(), task, err)
 		}
@@ -230,7 +232,7 @@ func (a *app) modelOf(ctx context.Context, conn *grpc.ClientConn, run *evalRun) 
 	return resp.GetModel(), nil
 }
 
-// checkClasses refuses a set that was annotated with other classes than the model calls, before a picture is sent. Of a
+// checkClasses refuses a set that was annotated with other classes than the model calls, before an image is sent. Of a
 // detector's set a class that no box has is left out, and one that only the model knows is added: it may call it
 // falsely.
 func (r *evalRun) checkClasses(labels []string) error {
@@ -260,7 +262,7 @@ func (r *evalRun) checkClasses(labels []string) error {
 	return nil
 }
 
-// rawRate asks what the model's graph alone was measured at on the node's device.
+// rawRate fetches the model's profiled throughput on the node.
 func (a *app) rawRate(ctx context.Context, conn *grpc.ClientConn, run *evalRun) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute) // where it is not known yet the node measures it now
 	defer cancel()
@@ -336,7 +338,7 @@ func (r *evalRun) json(f figures) map[string]any {
 	return out
 }
 
-// number is nil for what cannot be told, for JSON knows no NaN.
+// number returns nil for NaN, which JSON cannot represent.
 func number(x float64) *float64 {
 	if math.IsNaN(x) {
 		return nil

@@ -50,7 +50,7 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 		wants     []string
 	}{
 		{"detect", "detect/images/coco.json", []string{"--iou", "0.33,0.5"}, []string{"from a score of 0.05 on", "AP@0.33", "AP@0.5", "all (mean AP)", "above 0.33"}},
-		{"classify", "classify/images", []string{"--reference", "test-p00"}, []string{"macro F1", "of 24 pictures", "(none)", "pin-hole"}},
+		{"classify", "classify/images", []string{"--reference", "test-p00"}, []string{"macro F1", "of 24 images", "(none)", "pin-hole"}},
 		{"anomaly", "anomaly/images", []string{"--reference", "test-p00"}, []string{"IMAGE AUROC", "good (normal)", "no heatmap"}},
 	} {
 		report, plot := filepath.Join(dir, c.task+".json"), filepath.Join(dir, c.task+".png")
@@ -279,7 +279,7 @@ func TestEvalRefusesTwoModelsInOneRun(t *testing.T) {
 	set, rec := heatSet(t)
 	rec.client.(fakeResults).results[1].Judgements[0].Model = &assayv1.ModelRef{Name: "m", Version: "3", Digest: "other"}
 	_, err := (&app{}).evalAnomaly(t.Context(), rec, &evalRun{set: set}, 0)
-	if err == nil || !strings.Contains(err.Error(), "changed on the way") {
+	if err == nil || !strings.Contains(err.Error(), "changed during the run") {
 		t.Errorf("got %v", err)
 	}
 	rec.sent[9] = 0

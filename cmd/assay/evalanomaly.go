@@ -12,7 +12,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// anomalyFigures are those of a model that tells the anomalous from the normal.
+// anomalyFigures are the metrics of an anomaly model.
 type anomalyFigures struct{ eval.AnomalyReport }
 
 func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floor float64) (figures, error) {
@@ -21,7 +21,7 @@ func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floo
 	err := a.eachResult(ctx, rec, run, func(image int, r *assayv1.Result, j *assayv1.Judgement) (err error) {
 		_ = bar.Add(1)
 		if j == nil {
-			return nil // nothing was said of it, which is not that it is normal
+			return nil // unjudged does not mean normal
 		}
 		f := eval.Scored{Image: image, Called: j.GetVerdict() != assayv1.Verdict_VERDICT_PASS}
 		if s := strongest(j).GetScore(); s >= floor {
@@ -43,7 +43,7 @@ func (a *app) evalAnomaly(ctx context.Context, rec *recorded, run *evalRun, floo
 	return anomalyFigures{report}, err
 }
 
-// heatmap reads one result in full, for a list may leave heatmaps out. It is nil where the model gave none.
+// heatmap reads one result in full, because a list may leave heatmaps out. It is nil where the model gave none.
 func (a *app) heatmap(ctx context.Context, client assayv1.ResultServiceClient, r *assayv1.Result) (*inspection.Heatmap, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
@@ -61,7 +61,7 @@ func (a *app) heatmap(ctx context.Context, client assayv1.ResultServiceClient, r
 }
 
 func (f anomalyFigures) print(a *app) error {
-	err := a.Table("KIND\tPICTURES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
+	err := a.Table("KIND\tIMAGES\tIMAGE AUROC\tPIXEL AUROC\tAUPRO\tDEFECTS\tCALLED", func(w io.Writer) {
 		for _, k := range append(f.Kinds[:len(f.Kinds):len(f.Kinds)], f.All) {
 			name := cli.Plain(k.Kind)
 			if k.Kind == "" {
@@ -71,14 +71,14 @@ func (f anomalyFigures) print(a *app) error {
 			if f.NoPixels == "" {
 				defects = fmt.Sprint(k.Defects)
 			}
-			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, k.Pictures, cli.Percent(k.Image.Area), cli.Percent(k.Pixel.Area), cli.Percent(k.AUPRO), defects, k.Called)
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, k.Images, cli.Percent(k.Image.Area), cli.Percent(k.Pixel.Area), cli.Percent(k.AUPRO), defects, k.Called)
 		}
-		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Plain(f.Normal.Kind), f.Normal.Pictures, f.Normal.Called)
+		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Plain(f.Normal.Kind), f.Normal.Images, f.Normal.Called)
 	})
-	fmt.Fprintf(a.Out, "Each kind is held against the normal pictures. What the recipe did not let pass is called: precision %s, recall %s, F %s.\n",
+	fmt.Fprintf(a.Out, "Each kind is compared with the normal images. What the recipe did not let pass is called: precision %s, recall %s, F %s.\n",
 		cli.Percent(f.Precision()), cli.Percent(f.Recall()), cli.Percent(f.F()))
 	if f.Unjudged > 0 {
-		fmt.Fprintf(a.Out, "%d pictures were not judged by the model and are in none of these figures.\n", f.Unjudged)
+		fmt.Fprintf(a.Out, "%d images were not judged by the model and are in none of these figures.\n", f.Unjudged)
 	}
 	if f.NoPixels != "" {
 		fmt.Fprintf(a.Out, "Pixels are not measured: %s.\n", f.NoPixels)
@@ -91,7 +91,7 @@ func (f anomalyFigures) print(a *app) error {
 
 func (f anomalyFigures) json() map[string]any {
 	of := func(k eval.KindReport) map[string]any {
-		m := map[string]any{"kind": k.Kind, "pictures": k.Pictures, "called": k.Called, "image_auroc": number(k.Image.Area)}
+		m := map[string]any{"kind": k.Kind, "pictures": k.Images, "called": k.Called, "image_auroc": number(k.Image.Area)}
 		if f.NoPixels == "" {
 			m["pixel_auroc"], m["aupro"], m["defects"], m["pixel_auroc_within"] = number(k.Pixel.Area), number(k.AUPRO), k.Defects, number(k.PixelError)
 		}
@@ -101,7 +101,7 @@ func (f anomalyFigures) json() map[string]any {
 	for _, k := range f.Kinds {
 		kinds = append(kinds, of(k))
 	}
-	out := map[string]any{"kinds": kinds, "all": of(f.All), "normal": map[string]any{"kind": f.Normal.Kind, "pictures": f.Normal.Pictures, "called": f.Normal.Called},
+	out := map[string]any{"kinds": kinds, "all": of(f.All), "normal": map[string]any{"kind": f.Normal.Kind, "pictures": f.Normal.Images, "called": f.Normal.Called},
 		"unjudged": f.Unjudged, "precision": number(f.Precision()), "recall": number(f.Recall()), "f": number(f.F())}
 	if f.NoPixels != "" {
 		out["no_pixels"] = f.NoPixels
@@ -121,14 +121,14 @@ func (f anomalyFigures) plot(w io.Writer, title string) error {
 		lines = append(lines, l)
 	}
 	add("all", f.All.Image)
-	lines[0].Mark = &chart.Mark{X: float64(f.Normal.Called) / max(float64(f.Normal.Pictures), 1), Y: f.Recall()}
+	lines[0].Mark = &chart.Mark{X: float64(f.Normal.Called) / max(float64(f.Normal.Images), 1), Y: f.Recall()}
 	if f.NoPixels == "" {
 		add("all pixels", f.All.Pixel)
 	}
 	for _, k := range f.Kinds {
 		add(k.Kind, k.Image)
 	}
-	return chart.Curves(w, title+"ROC of pictures; dot: the recipe's thresholds", "normal called", "anomalous called", lines)
+	return chart.Curves(w, title+"ROC of images; dot: the recipe's thresholds", "normal called", "anomalous called", lines)
 }
 
 // thinned leaves out points that lie closer than a plot can show.

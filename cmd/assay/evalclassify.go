@@ -14,7 +14,7 @@ import (
 // classFigures are a classifier's.
 type classFigures struct{ eval.Confusion }
 
-// noClass heads the column of pictures for which nothing was predicted.
+// noClass heads the column of images for which nothing was predicted.
 const noClass = "(none)"
 
 func (a *app) evalClasses(ctx context.Context, rec *recorded, run *evalRun) (figures, error) {
@@ -44,16 +44,16 @@ func (a *app) evalClasses(ctx context.Context, rec *recorded, run *evalRun) (fig
 const widestMatrix = 20
 
 func (f classFigures) print(a *app) error {
-	err := a.Table("CLASS\tPICTURES\tPRECISION\tRECALL\tF1\tRIGHT\tFALSE\tMISSED", func(w io.Writer) {
-		row := func(name string, pictures int, precision, recall, f1 float64, c eval.Counts) {
-			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", name, pictures, cli.Percent(precision), cli.Percent(recall), cli.Percent(f1), c.Right, c.Wrong, c.Missed)
+	err := a.Table("CLASS\tIMAGES\tPRECISION\tRECALL\tF1\tRIGHT\tFALSE\tMISSED", func(w io.Writer) {
+		row := func(name string, images int, precision, recall, f1 float64, c eval.Counts) {
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", name, images, cli.Percent(precision), cli.Percent(recall), cli.Percent(f1), c.Right, c.Wrong, c.Missed)
 		}
 		for i, class := range f.Classes {
 			c := f.Of(i)
-			row(fmt.Sprintf("%d %s", i+1, cli.Plain(class)), f.Pictures(i), c.Precision(), c.Recall(), c.F(), c)
+			row(fmt.Sprintf("%d %s", i+1, cli.Plain(class)), f.Images(i), c.Precision(), c.Recall(), c.F(), c)
 		}
 	})
-	fmt.Fprintf(a.Out, "Accuracy %s %%, macro F1 %s %% of %d pictures.\n\n", cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1()), f.pictures())
+	fmt.Fprintf(a.Out, "Accuracy %s %%, macro F1 %s %% of %d images.\n\n", cli.Percent(f.Accuracy()), cli.Percent(f.MacroF1()), f.images())
 	if err != nil || len(f.Classes) > widestMatrix {
 		return err
 	}
@@ -72,10 +72,10 @@ func (f classFigures) print(a *app) error {
 	})
 }
 
-func (f classFigures) pictures() int {
+func (f classFigures) images() int {
 	n := 0
 	for i := range f.Classes {
-		n += f.Pictures(i)
+		n += f.Images(i)
 	}
 	return n
 }
@@ -84,10 +84,10 @@ func (f classFigures) json() map[string]any {
 	var classes []map[string]any
 	for i, class := range f.Classes {
 		c := f.Of(i)
-		classes = append(classes, map[string]any{"class": class, "pictures": f.Pictures(i), "precision": number(c.Precision()), "recall": number(c.Recall()),
+		classes = append(classes, map[string]any{"class": class, "pictures": f.Images(i), "precision": number(c.Precision()), "recall": number(c.Recall()),
 			"f1": number(c.F()), "right": c.Right, "false": c.Wrong, "missed": c.Missed})
 	}
-	return map[string]any{"classes": classes, "accuracy": number(f.Accuracy()), "macro_f1": number(f.MacroF1()), "pictures": f.pictures(),
+	return map[string]any{"classes": classes, "accuracy": number(f.Accuracy()), "macro_f1": number(f.MacroF1()), "pictures": f.images(),
 		"confusion": map[string]any{"true": f.Classes, "predicted": append(append([]string{}, f.Classes...), noClass), "counts": f.Counts}}
 }
 

@@ -100,7 +100,7 @@ func (f boxFigures) json() map[string]any {
 		}
 		all = append(all, map[string]any{"iou": r.IoU, "classes": classes, "all": of("", r.MeanAP, r.Truths(), r.Total)})
 	}
-	// The first stands at the top as well, where scripts have found the only one since there was one.
+	// The first report is repeated at the top level for backward compatibility.
 	return map[string]any{"iou": all[0]["iou"], "classes": all[0]["classes"], "all": all[0]["all"], "ious": all}
 }
 

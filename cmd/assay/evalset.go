@@ -16,10 +16,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// setSource yields a set's pictures as simulated frames, in its order.
+// setSource yields a set's images as simulated frames, in its order.
 type setSource struct {
 	set             eval.Set
-	view, reference string // of pictures that state none
+	view, reference string // of images that state none
 	wait            time.Duration
 	next            int
 }
@@ -35,17 +35,17 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 	s.next++
 	data, err := os.ReadFile(s.set.Path(im.File))
 	if err != nil {
-		return camera.Shot{}, fmt.Errorf("picture of the set: %w", err)
+		return camera.Shot{}, fmt.Errorf("image of the set: %w", err)
 	}
 	image, err := formats.Read(data, formats.Options{MaxBytes: camera.DefaultMaxBytes})
 	if err != nil {
-		return camera.Shot{}, fmt.Errorf("picture of the set: %w (%s)", err, im.File)
+		return camera.Shot{}, fmt.Errorf("image of the set: %w (%s)", err, im.File)
 	}
 	switch {
-	case image.Format != inspection.FormatRaw: // the node holds them against the picture
+	case image.Format != inspection.FormatRaw: // the node checks them against the image
 		image.Width, image.Height = im.Width, im.Height
 	case im.Width != 0 && im.Width != image.Width || im.Height != 0 && im.Height != image.Height:
-		return camera.Shot{}, fmt.Errorf("%w: the set says %d x %d px, the picture has %d x %d (%s)", inspection.ErrImage, im.Width, im.Height, image.Width, image.Height, im.File)
+		return camera.Shot{}, fmt.Errorf("%w: the set says %d x %d px, the image has %d x %d (%s)", inspection.ErrImage, im.Width, im.Height, image.Width, image.Height, im.File)
 	}
 	frame := inspection.Frame{
 		Serial: fmt.Sprintf("eval-%d", s.next-1), View: cmp.Or(im.View, s.view), Reference: cmp.Or(im.Reference, s.reference), Budget: s.wait, Simulated: true,
@@ -64,7 +64,7 @@ func (a *app) sendSet(ctx context.Context, s *camera.Stream, set eval.Set, o eva
 		sum.Add(o)
 		var image int
 		if _, err := fmt.Sscanf(o.Frame.Serial, "eval-%d", &image); err != nil {
-			return fmt.Errorf("picture %s came back with serial %q", shot.Name, o.Frame.Serial)
+			return fmt.Errorf("image %s came back with serial %q", shot.Name, o.Frame.Serial)
 		}
 		sent[o.Frame.Key.Seq] = image
 		if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
@@ -86,7 +86,7 @@ type recorded struct {
 }
 
 // eachResult reads the results page by page and hands over the first model judgement of each, nil where there is none.
-// The run gets the model and recipe that judged; where they changed on the way, the figures would be of neither.
+// The run gets the model and recipe that judged; a change during the run is an error.
 func (a *app) eachResult(ctx context.Context, rec *recorded, run *evalRun, each func(image int, r *assayv1.Result, j *assayv1.Judgement) error) error {
 	// Small pages: a result may bring masks.
 	req := &assayv1.ListResultsRequest{PageSize: 200, Ascending: true, Filter: &assayv1.ResultFilter{Session: rec.session, Simulated: assayv1.Simulated_SIMULATED_ONLY}}
@@ -109,7 +109,7 @@ func (a *app) eachResult(ctx context.Context, rec *recorded, run *evalRun, each 
 				run.model, run.recipe, first = j.GetModel(), j.GetRecipe(), false
 			}
 			if j != nil && (j.GetModel().GetDigest() != run.model.GetDigest() || j.GetRecipe().GetDigest() != run.recipe.GetDigest()) {
-				return fmt.Errorf("the model or the recipe changed on the way, from %s@%s and revision %d to %s@%s and revision %d: run eval again", run.model.GetName(), run.model.GetVersion(),
+				return fmt.Errorf("the model or the recipe changed during the run, from %s@%s and revision %d to %s@%s and revision %d: run eval again", run.model.GetName(), run.model.GetVersion(),
 					run.recipe.GetRevision(), j.GetModel().GetName(), j.GetModel().GetVersion(), j.GetRecipe().GetRevision())
 			}
 			if err := each(image, r, j); err != nil {

@@ -9,18 +9,18 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/cmd/assay/cli"
-	"github.com/assay-vision/assay/cmd/assay/picture"
+	"github.com/assay-vision/assay/cmd/assay/imagefile"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// saveFalseCalls writes the frames that a model called and people found good into a folder: the good pictures that the
-// model knows least.
+// saveFalseCalls exports the frames that a model called and an operator passed. They are the most useful ones for
+// retraining.
 func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceClient, filter *assayv1.ResultFilter, dir string) error {
 	if len(filter.GetVerdicts()) > 0 {
-		return fmt.Errorf("%w: --false-calls with --verdict: what people found good is PASS now: leave --verdict out", errUsage)
+		return fmt.Errorf("%w: --false-calls with --verdict: false calls are always PASS: leave --verdict out", errUsage)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // pictures for whoever may read the folder
+	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images for whoever may read the folder
 		return fmt.Errorf("save false calls: %w", err)
 	}
 	filter.Verdicts = []assayv1.Verdict{assayv1.Verdict_VERDICT_PASS}
@@ -61,23 +61,23 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 		return nil
 	}
 	if saved+gone == 0 {
-		fmt.Fprintln(a.Out, "No called frame was found good by people. Let them say so on the node's page, and check the filters, such as --recipe.")
+		fmt.Fprintln(a.Out, "No false calls were found. Mark them on the review page, and check the filters, such as --recipe.")
 		return nil
 	}
-	fmt.Fprintf(a.Out, "%d frames that were called and found good by people lie in %s.\n", saved, dir)
+	fmt.Fprintf(a.Out, "%d false calls were saved in %s.\n", saved, dir)
 	if gone > 0 {
 		fmt.Fprintf(a.Out, "%d more have no image any more.\n", gone)
 	}
 	switch {
 	case len(recipes) > 1:
-		fmt.Fprintln(a.Out, "They are of several recipes: take those of one with --recipe, into a folder of its own, before a model learns from them.")
+		fmt.Fprintln(a.Out, "They belong to several recipes: export each with --recipe, into a folder of its own, before a model learns from them.")
 	case saved > 0:
 		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with --add: docs/teach.md.")
 	}
 	return nil
 }
 
-// falselyCalled reports whether a model called a frame that is PASS now: only a person's word does that.
+// falselyCalled reports whether a model called a frame that is PASS now: only a disposition does that.
 func falselyCalled(r *assayv1.Result) bool {
 	if r.GetEffective().GetVerdict() != assayv1.Verdict_VERDICT_PASS {
 		return false
@@ -104,7 +104,7 @@ func (a *app) saveFrame(ctx context.Context, client assayv1.ResultServiceClient,
 	case inspection.FormatJPEG:
 		file = filepath.Join(dir, id+".jpg")
 	case inspection.FormatRaw:
-		frame, err := picture.Frame(im)
+		frame, err := imagefile.Frame(im)
 		if err != nil {
 			return "", fmt.Errorf("the image of result %s cannot be read: %w", id, err)
 		}

@@ -37,7 +37,7 @@ func (f *resultFlags) register(cmd *cobra.Command) {
 		flags.StringVar(s.field, s.name, "", "only this "+s.help)
 	}
 	flags.StringSliceVar(&f.verdicts, "verdict", nil, "only these effective verdicts: PASS, FAIL, REVIEW, UNDETERMINED")
-	flags.BoolVar(&f.filter.Open, "open", false, "only those on which a person has still to decide")
+	flags.BoolVar(&f.filter.Open, "open", false, "only results that await review")
 	f.period.register(flags)
 	flags.StringVar(&f.simulated, "simulated", "exclude", "simulated frames (eval, replay, benchmarks): exclude, only or include")
 }
@@ -74,9 +74,9 @@ type period struct {
 }
 
 func (p *period) register(flags *pflag.FlagSet) {
-	flags.DurationVar(&p.since, "since", 0, "only what was received in the last, such as 2h")
-	flags.StringVar(&p.from, "from", "", "only what was received at or after, RFC 3339 such as 2026-11-22T08:00:00Z")
-	flags.StringVar(&p.to, "to", "", "only what was received before, RFC 3339")
+	flags.DurationVar(&p.since, "since", 0, "only those received within this duration, such as 2h")
+	flags.StringVar(&p.from, "from", "", "only those received at or after this time, RFC 3339 such as 2026-11-22T08:00:00Z")
+	flags.StringVar(&p.to, "to", "", "only those received before this time, RFC 3339")
 }
 
 func (p *period) times() (from, to *timestamppb.Timestamp, err error) {

@@ -29,15 +29,15 @@ func (a *app) importCommand() *cobra.Command {
 	var f importFlags
 	cmd := &cobra.Command{
 		Use:   "import file.onnx",
-		Short: "Propose the manifest of a foreign graph, and lay both out as a model version",
-		Long: "Read what an ONNX file says of itself (inputs, outputs, metadata), propose its manifest, and write both to\n" +
-			"OUT/NAME/VERSION, VERSION being the next free number. Nothing is run, and no node is needed. Each value of the manifest\n" +
-			"says where it comes from: known from the file, assumed because it is usual for the family, or UNKNOWN. As long as anything\n" +
-			"is UNKNOWN the manifest is refused.\n\n" +
-			"Weights in file.onnx.data beside the graph, as PyTorch exports them, are merged into it.\n" +
-			"Refused are graphs with data in any other files, with operators that ONNX Runtime does not have, for a newer ONNX Runtime,\n" +
-			"above 1 GiB, or without a picture input.\n\n" +
-			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 something is left to state.",
+		Short: "Create a model version and a draft manifest from an ONNX file",
+		Long: "Draft a manifest from an ONNX file's inputs, outputs and metadata, and write both to\n" +
+			"OUT/NAME/VERSION, using the next free version number. The model is not run, and no node is needed.\n" +
+			"Each value is marked as known from the file, assumed for the model family, or UNKNOWN. Nodes reject\n" +
+			"a manifest with UNKNOWN values.\n\n" +
+			"Weights in file.onnx.data, as PyTorch exports them, are merged into the graph. A graph is rejected\n" +
+			"if it has other external data, uses unsupported operators, needs a newer ONNX Runtime, exceeds 1\n" +
+			"GiB, or has no image input.\n\n" +
+			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 the manifest needs editing.",
 		Example: "  assay models import best.onnx --name scratch-net\n  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
 			"  assay models import head.onnx --decoder yolov5 --labels scratch,dent --input-size 640x640",
 		Args: cli.Args(1, 1, "one ONNX file"),
@@ -46,12 +46,12 @@ func (a *app) importCommand() *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&f.name, "name", "", "the model's name (default: that of the file)")
 	fs.StringVar(&f.out, "out", "my-models", "the folder of models to write to")
-	fs.StringVar(&f.decoder, "decoder", "", "read the outputs so, where the file leaves that open")
+	fs.StringVar(&f.decoder, "decoder", "", "output decoder, if it cannot be detected")
 	fs.StringVar(&f.labels, "labels", "", "class names in the order of the graph's classes, comma-separated")
-	fs.StringVar(&f.labelsFile, "labels-file", "", "a file of class names, one a line")
-	fs.StringVar(&f.task, "task", "", "detect, classify, anomaly or segment, where the file leaves that open")
-	fs.StringVar(&f.size, "input-size", "", "WIDTHxHEIGHT of the picture input, where the graph leaves it open")
-	fs.BoolVar(&f.again, "force", false, "import a graph again that is the newest version already; nothing is overwritten")
+	fs.StringVar(&f.labelsFile, "labels-file", "", "a file of class names, one per line")
+	fs.StringVar(&f.task, "task", "", "detect, classify, anomaly or segment, if it cannot be detected")
+	fs.StringVar(&f.size, "input-size", "", "WIDTHxHEIGHT of the image input, if the graph's is dynamic")
+	fs.BoolVar(&f.again, "force", false, "create a new version even if the newest has the same graph")
 	return cmd
 }
 
@@ -85,7 +85,7 @@ func (a *app) importModel(file string, f importFlags) error {
 		return fmt.Errorf("import %s: %w", file, err)
 	}
 	manifest := filepath.Join(dir, models.ManifestFile)
-	faults := fits(manifest, text, m)
+	faults := checkManifest(manifest, text, m)
 	if a.JSON {
 		err = a.PrintJSON(imported{dir, p, faults == nil})
 	} else {
@@ -104,8 +104,8 @@ func (a *app) importModel(file string, f importFlags) error {
 	return nil
 }
 
-// fits holds a proposal against parser and graph, as a node does.
-func fits(file string, text []byte, m *onnx.Model) error {
+// checkManifest validates a manifest against its graph, as a node does.
+func checkManifest(file string, text []byte, m *onnx.Model) error {
 	manifest, err := models.ParseManifest(file, text)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (f importFlags) options() (proposal.Options, error) {
 	}
 	switch {
 	case f.labels != "" && f.labelsFile != "":
-		return o, fmt.Errorf("%w: --labels and --labels-file say the same: give one", errUsage)
+		return o, fmt.Errorf("%w: --labels and --labels-file exclude each other: give one", errUsage)
 	case f.labels != "":
 		o.Labels = strings.Split(f.labels, ",")
 	case f.labelsFile != "":
@@ -211,24 +211,24 @@ func (a *app) printImport(p *proposal.Proposal, dir, name, repository string, co
 			return err
 		}
 	}
-	if ships(name) {
-		fmt.Fprintf(a.Out, "\nWARNING: a model that ships is called %s too. A node takes this one in its place, also for recipes that mean the other: give another name with --name\n", name)
+	if isBuiltIn(name) {
+		fmt.Fprintf(a.Out, "\nWARNING: a built-in model is called %s too. A node takes this one in its place, also for recipes that mean the other: give another name with --name\n", name)
 	}
 	manifest := filepath.Join(dir, models.ManifestFile)
 	fmt.Fprintln(a.Out, "\nNext:")
 	if !complete {
 		fmt.Fprintf(a.Out, "  edit %s: it is refused until nothing in it is %s\n", cli.Plain(manifest), models.Unstated)
 	}
-	fmt.Fprintln(a.Out, "  then judge pictures of known defects: nothing else finds a wrong colour order, scale or order of labels")
+	fmt.Fprintln(a.Out, "  then judge images of known defects: nothing else finds a wrong colour order, scale or order of labels")
 	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
-	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n", besideMe(a.Program, "assayd"), cli.Plain(repository))
+	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n", siblingPath(a.Program, "assayd"), cli.Plain(repository))
 	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Plain(dir))
 	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
 	return err
 }
 
-// ships reports whether a model of that name is part of the program.
-func ships(name string) bool {
+// isBuiltIn reports whether a built-in model has this name.
+func isBuiltIn(name string) bool {
 	repo, err := models.Open(models.Shipped())
 	if err == nil {
 		_, err = repo.Get(name, "")
@@ -236,15 +236,15 @@ func ships(name string) bool {
 	return err == nil
 }
 
-// besideMe is how the user may call another program that lies beside this one.
-func besideMe(me, other string) string {
+// siblingPath returns the path of another program in this one's directory.
+func siblingPath(me, other string) string {
 	if dir := filepath.Dir(me); dir != "." {
 		return filepath.Join(dir, other)
 	}
 	return "." + string(filepath.Separator) + other
 }
 
-// printFields lists fields of one standing. What reasons say already is not said again.
+// printFields lists fields of one certainty, without repeating reasons.
 func (a *app) printFields(title string, fields []proposal.Field, s proposal.Standing, reasons []string) error {
 	if len(fields) == 0 {
 		return nil
@@ -255,27 +255,26 @@ func (a *app) printFields(title string, fields []proposal.Field, s proposal.Stan
 		width = max(width, len(f.Path))
 	}
 	for _, f := range fields {
-		said := cli.OneLine(f.Why)
+		notes := cli.OneLine(f.Why)
 		if slices.Contains(reasons, strings.TrimSuffix(f.Why, ", check")) {
-			said = "as said above"
+			notes = "as said above"
 		}
 		switch s {
 		case proposal.Known:
-			said = cli.Fit(cli.OneLine(f.Value), 60)
+			notes = cli.Fit(cli.OneLine(f.Value), 60)
 		case proposal.Assumed:
-			said = fmt.Sprintf("%s: %s", cli.OneLine(f.Value), strings.TrimSuffix(said, ", check"))
+			notes = fmt.Sprintf("%s: %s", cli.OneLine(f.Value), strings.TrimSuffix(notes, ", check"))
 		case proposal.Unknown:
 		}
-		if _, err := fmt.Fprintf(a.Out, "  %-*s  %s\n", width, f.Path, said); err != nil {
+		if _, err := fmt.Fprintf(a.Out, "  %-*s  %s\n", width, f.Path, notes); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// writeVersion writes a version's two files into the next free number below home, and returns the folder. It lies there
-// whole or not at all, and on disk. A graph that is the newest version's already is refused unless it comes again on
-// purpose.
+// writeVersion writes a version's two files into the next free number below home, and returns the folder. The write is
+// atomic and durable. A graph equal to the newest version's is refused unless again is set.
 func writeVersion(home string, graph, manifest []byte, again bool) (string, error) {
 	out := filepath.Dir(home)
 	if err := os.MkdirAll(home, 0o750); err != nil {
@@ -287,7 +286,7 @@ func writeVersion(home string, graph, manifest []byte, again bool) (string, erro
 	}
 	if newest > 0 && !again {
 		at := filepath.Join(home, strconv.Itoa(newest))
-		same, err := holds(filepath.Join(at, models.GraphFile), graph)
+		same, err := fileEquals(filepath.Join(at, models.GraphFile), graph)
 		switch {
 		case err != nil && !errors.Is(err, os.ErrNotExist):
 			return "", fmt.Errorf("compare with version %d: %w", newest, err)
@@ -329,8 +328,8 @@ func newestVersion(home string) (int, error) {
 	return newest, err
 }
 
-// holds reports whether a file has just these bytes.
-func holds(file string, want []byte) (bool, error) {
+// fileEquals reports whether a file has just these bytes.
+func fileEquals(file string, want []byte) (bool, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return false, err

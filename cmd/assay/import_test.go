@@ -59,7 +59,7 @@ func TestImportLaysOutAVersion(t *testing.T) {
 func TestImportWarnsOfTheNameOfAModelThatShips(t *testing.T) {
 	for name, warned := range map[string]bool{"steel": true, "steel-2": false} {
 		out, errs, status := assay(t, nil, "models", "import", fixture(t, "peak-grid-gray"), "--out", t.TempDir(), "--name", name, "--labels", "open,short,spur")
-		if status != 0 || strings.Contains(out, "WARNING: a model that ships is called steel too") != warned {
+		if status != 0 || strings.Contains(out, "WARNING: a built-in model is called steel too") != warned {
 			t.Errorf("%s: exit status %d, %s%s\nwant a warning: %v", name, status, out, errs, warned)
 		}
 	}
@@ -177,7 +177,7 @@ func TestHoldsComparesEveryByte(t *testing.T) {
 		if err := os.WriteFile(file, c.text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := holds(file, graph); got != c.want || err != nil {
+		if got, err := fileEquals(file, graph); got != c.want || err != nil {
 			t.Errorf("%s: got %v, %v; want %v", name, got, err, c.want)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 // inlineWeights returns the graph read from file with its external tensors, if it has any, copied in from FILE.data,
-// where PyTorch writes them. A model may come from a stranger, so neither a path in the graph nor a symbolic link
-// chooses what is read.
+// where PyTorch writes them. A model may be untrusted, so neither a path in the graph nor a symbolic link chooses what
+// is read.
 func inlineWeights(file string, graph []byte) ([]byte, error) {
 	m, err := onnx.Read(graph)
 	if err != nil || len(m.External) == 0 {
@@ -20,8 +20,8 @@ func inlineWeights(file string, graph []byte) ([]byte, error) {
 	name := file + ".data"
 	info, err := os.Lstat(name)
 	if err != nil {
-		return nil, fmt.Errorf("its tensors lie in other files: %w: "+
-			"copy the export's data file to that name, or save the graph as one file", err)
+		return nil, fmt.Errorf("its tensors are in other files: %w: copy the export's data file to that name, or save the graph as "+
+			"one file", err)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file, and links are not followed: copy the data file there", name)

@@ -23,14 +23,15 @@ func (a *app) jobCommand() *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "job --line LINE --station STATION",
-		Short: "Show what a station works on, or give it the next job order (--lot, --work-order, --product, --recipe, --expected)",
-		Long: "Show what a station works on, or give it the next job order. An order fills in what frames of the station leave empty, from the\n" +
-			"next frame on. It takes the place of the one before as a whole: what no flag states is empty then.\n\n" + asksOnly,
+		Short: "Show or set a station's job order",
+		Long: "Show a station's job order, or set it with --lot, --work-order, --product, --recipe or --expected.\n" +
+			"From the next frame on, the order supplies the fields that the station's frames leave empty. It\n" +
+			"replaces the whole previous order: omitted flags become empty.\n\n" + exitStatusHelp,
 		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 --lot LOT-8 --recipe pump",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if next.GetLine() == "" || next.GetStation() == "" {
-				return fmt.Errorf("%w: --line and --station say whose job order is meant: give both", errUsage)
+				return fmt.Errorf("%w: --line and --station are required: give both", errUsage)
 			}
 			set := cmd.Flags().Changed("expected")
 			for _, f := range fields {
@@ -45,8 +46,8 @@ func (a *app) jobCommand() *cobra.Command {
 	for _, f := range fields {
 		flags.StringVar(f.field, f.name, "", f.help)
 	}
-	flags.Int32Var(&next.Expected, "expected", 0, "parts that the lot will have")
-	flags.StringVar(&next.By, "by", whoAmI(), "who asks, for the record")
+	flags.Int32Var(&next.Expected, "expected", 0, "planned number of parts in the lot")
+	flags.StringVar(&next.By, "by", whoAmI(), "your name, for the audit trail")
 	return cmd
 }
 
@@ -63,7 +64,7 @@ func (a *app) job(ctx context.Context, next *assayv1.SetJobRequest, set bool) er
 	if !set {
 		resp, err := client.GetJob(ctx, &assayv1.GetJobRequest{Line: next.GetLine(), Station: next.GetStation()})
 		if err != nil {
-			return a.Explain("ask for the job order", err)
+			return a.Explain("get the job order", err)
 		}
 		if a.JSON {
 			return a.PrintProto(resp)
@@ -72,7 +73,7 @@ func (a *app) job(ctx context.Context, next *assayv1.SetJobRequest, set bool) er
 	}
 	resp, err := client.SetJob(ctx, next)
 	if err != nil {
-		return a.Explain("give the job order", err)
+		return a.Explain("set the job order", err)
 	}
 	if a.JSON {
 		return a.PrintProto(resp)
@@ -86,7 +87,7 @@ func (a *app) job(ctx context.Context, next *assayv1.SetJobRequest, set bool) er
 // printOrders shows job orders, the latest first.
 func (a *app) printOrders(resp *assayv1.GetJobResponse) error {
 	if resp.GetJob() == nil {
-		fmt.Fprintln(a.Out, "The station never had a job order: its cameras say all by themselves.")
+		fmt.Fprintln(a.Out, "The station never had a job order: its cameras supply all fields.")
 		return nil
 	}
 	return a.Table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {

@@ -19,10 +19,11 @@ import (
 func (a *app) keysCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keys",
-		Short: "Say who may call the node from other machines",
-		Long: "Say who may call the node from other machines. This is an admin's: the node's own user and root are through control.sock in its\n" +
-			"data directory, which is taken where neither --addr nor --as is given and the data directory is ./assay-data or\n" +
-			"$ASSAYD_NODE__DATA_DIR. Otherwise name it: --addr unix:DIR/control.sock.\n\n" + asksOnly,
+		Short: "Manage API keys for access from other machines",
+		Long: "Manage API keys for access from other machines. Requires the admin role.\n\n" +
+			"The node's own user and root are admins through control.sock in the data directory. Without --addr\n" +
+			"and --as, assay looks for the socket in $ASSAYD_NODE__DATA_DIR or ./assay-data. For another\n" +
+			"directory use --addr unix:DIR/control.sock.\n\n" + exitStatusHelp,
 		Args: cli.Args(0, 0, "create, list or revoke"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -30,9 +31,9 @@ func (a *app) keysCommand() *cobra.Command {
 	return cmd
 }
 
-// withAccess asks the node about keys and accounts.
-func (a *app) withAccess(cmd *cobra.Command, doing string, ask func(context.Context, assayv1.AccessServiceClient) error) error {
-	return with(a, cmd, doing, assayv1.NewAccessServiceClient, ask)
+// withAccess calls AccessService.
+func (a *app) withAccess(cmd *cobra.Command, doing string, call func(context.Context, assayv1.AccessServiceClient) error) error {
+	return with(a, cmd, doing, assayv1.NewAccessServiceClient, call)
 }
 
 func (a *app) createKeyCommand() *cobra.Command {
@@ -41,11 +42,11 @@ func (a *app) createKeyCommand() *cobra.Command {
 	var addresses []string
 	cmd := &cobra.Command{
 		Use:   "create NAME",
-		Short: "Make a key, and print the file that its holder needs",
-		Long: "Make a key, and print the file that its holder needs: addresses, key, and the certificate by which he knows the node. It is\n" +
-			"printed once. 'assay --as FILE' and $ASSAY_CREDENTIAL take it.\n\n" + asksOnly,
+		Short: "Create a key and print its credential file",
+		Long: "Create a key and print its credential file: the node's addresses, the key and the CA certificate.\n" +
+			"The key is shown only once. Use the file with 'assay --as FILE' or $ASSAY_CREDENTIAL.\n\n" + exitStatusHelp,
 		Example: "  assay keys create top --role camera --line L3 --out top.assay\n  assay keys create mes --role mes --out mes.assay",
-		Args:    cli.Args(1, 1, "the name of who gets it"),
+		Args:    cli.Args(1, 1, "the holder's name"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			key.Name = args[0]
 			if expires != "" {
@@ -61,7 +62,7 @@ func (a *app) createKeyCommand() *cobra.Command {
 				return err
 			}
 			if resp.GetPlain() {
-				fmt.Fprintln(os.Stderr, "assay: gRPC of this node is for its own machine alone, where nobody needs a key: for others, set listen.grpc to an address that they reach, and make another one")
+				fmt.Fprintln(os.Stderr, "assay: this node serves gRPC on loopback only, where no key is needed: for remote clients, set listen.grpc to an address that they reach, and create another key")
 			}
 			if len(addresses) > 0 {
 				resp.Addresses = addresses
@@ -73,16 +74,16 @@ func (a *app) createKeyCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&key.Role, "role", "", "what he may do: camera, monitor, viewer, mes, reviewer, engineer or admin (required)")
-	f.StringSliceVar(&key.Lines, "line", nil, "lines that he has to do with (default: all)")
-	f.StringVar(&key.Station, "station", "", "for a camera: the station by which it must call itself (default: any)")
+	f.StringVar(&key.Role, "role", "", "role: camera, monitor, viewer, mes, reviewer, engineer or admin (required)")
+	f.StringSliceVar(&key.Lines, "line", nil, "limit access to these lines (default: all)")
+	f.StringVar(&key.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&key.Camera, "camera", "", "for a camera: its name (default: any)")
-	f.StringVar(&expires, "expires", "", "when the key ends, RFC 3339 such as 2027-12-31T00:00:00Z (default: never; a line stops with its camera's key)")
-	f.StringSliceVar(&addresses, "address", nil, "host:port of the node for the file, where it is behind a proxy or in a container (default: those that it knows)")
+	f.StringVar(&expires, "expires", "", "expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: never; an expired camera key stops its line)")
+	f.StringSliceVar(&addresses, "address", nil, "host:port to put in the file, for a node behind a proxy or in a container (default: the node's own addresses)")
 	return cmd
 }
 
-// printCredential writes the file that its holder needs.
+// printCredential writes a credential file.
 func (a *app) printCredential(c wire.Credential) error {
 	e := json.NewEncoder(a.Out)
 	e.SetIndent("", "  ")
@@ -92,7 +93,7 @@ func (a *app) printCredential(c wire.Credential) error {
 func (a *app) listKeysCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "Show who has a key, and what for",
+		Short: "List the keys with their roles and scopes",
 		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var resp *assayv1.ListKeysResponse
@@ -111,10 +112,10 @@ func (a *app) listKeysCommand() *cobra.Command {
 				return nil
 			}
 			if len(resp.GetKeys()) == 0 {
-				fmt.Fprintln(a.Out, "Nobody has a key: make one with 'assay keys create NAME --role ROLE'.")
+				fmt.Fprintln(a.Out, "There are no keys: create one with 'assay keys create NAME --role ROLE'.")
 				return nil
 			}
-			return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tENDS\tBY", func(w io.Writer) {
+			return a.Table("NAME\tROLE\tLINES\tSTATION\tCAMERA\tCREATED\tEXPIRES\tBY", func(w io.Writer) {
 				for _, k := range resp.GetKeys() {
 					ends := "never"
 					switch {
@@ -134,8 +135,8 @@ func (a *app) listKeysCommand() *cobra.Command {
 func (a *app) revokeKeyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke NAME",
-		Short: "End a key, and every call that goes by it",
-		Args:  cli.Args(1, 1, "the name of who has it"),
+		Short: "Revoke a key and cancel its calls",
+		Args:  cli.Args(1, 1, "the holder's name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withAccess(cmd, "revoke a key", func(ctx context.Context, c assayv1.AccessServiceClient) error {
 				_, err := c.RevokeKey(ctx, &assayv1.RevokeKeyRequest{Name: args[0]})

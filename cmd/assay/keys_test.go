@@ -21,7 +21,7 @@ func TestKeysAndUsers(t *testing.T) {
 		return out, errs
 	}
 	out, _ := admin(0, "keys", "list")
-	contains(t, out, "Nobody has a key")
+	contains(t, out, "There are no keys")
 	text, _ := admin(0, "keys", "create", "mes", "--role", "mes", "--line", "L3")
 	contains(t, text, `"key": "assay_`, `"ca": "-----BEGIN`, `"mes"`)
 	_, errs := admin(1, "keys", "create", "mes", "--role", "mes")
@@ -63,10 +63,10 @@ func TestKeysAndUsers(t *testing.T) {
 	if status != 1 {
 		t.Errorf("a file that is no credential: exit status %d, want 1", status)
 	}
-	contains(t, errs, "is no credential", "assay keys create")
+	contains(t, errs, "is not a credential", "assay keys create")
 
 	out, _ = admin(0, "users", "list")
-	contains(t, out, "Nobody has an account")
+	contains(t, out, "There are no accounts")
 	_, errs = admin(1, "users", "add", "anna", "--role", "reviewer") // standard input is empty
 	contains(t, errs, "8 or more")
 	_, errs = admin(1, "users", "remove", "anna")

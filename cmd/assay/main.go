@@ -1,4 +1,4 @@
-// Command assay is the command line of Assay: it streams frames into a node and shows what became of them.
+// Command assay is the command line of Assay: it streams frames into a node and shows the results.
 package main
 
 import (
@@ -18,7 +18,7 @@ var version = "dev"
 
 func main() {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it; else the terminal was closed
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it; otherwise it means that the terminal closed
 		signals = append(signals, syscall.SIGHUP)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
@@ -27,8 +27,7 @@ func main() {
 	os.Exit(code)
 }
 
-// run returns the exit status: 0 all well, 1 an error, 2 wrong usage, 3 ran to the end but not all is well (a frame
-// without a recorded model verdict, an agreement that is too low).
+// run returns the exit status: 0 success, 1 an error, 2 wrong usage, 3 a failed check (cli.CheckError).
 func run(ctx context.Context, args []string) int {
 	root := newRoot() //nolint:contextcheck // cobra hands each command its context
 	root.SetArgs(args)

@@ -154,7 +154,7 @@ func TestStreamShowsAndRecordsEveryPicture(t *testing.T) {
 	if status != 0 {
 		t.Errorf("results ID: exit status %d", status)
 	}
-	contains(t, one, first.ID, first.Frame.Serial, "pcb-pair@1", "demo-board revision 1", "LOT-7", "picture: 640x640 px")
+	contains(t, one, first.ID, first.Frame.Serial, "pcb-pair@1", "demo-board revision 1", "LOT-7", "image: 640x640 px")
 
 	// A template of another product: the board is judged, and everything differs. A template that is not there: not
 	// judged.
@@ -251,7 +251,7 @@ func TestEvalMeasuresThroughTheNode(t *testing.T) {
 	if status != 0 {
 		t.Errorf("bench: exit status %d\n%s", status, errs)
 	}
-	contains(t, out, "2 streams, 8 different pictures", "frames/s")
+	contains(t, out, "2 streams, 8 different images", "frames/s")
 	sweepIsShown(t, n)
 	patternIsSent(t, n)
 
@@ -306,12 +306,12 @@ func TestErrorsNameTheRemedyAndTheExitStatus(t *testing.T) {
 		{[]string{"eval", "-r", "x", "--iou", "0.5,1", "x.json"}, 2, []string{"--iou 1"}},
 		{[]string{"eval", "-r", "x", "--task", "guess", "x.json"}, 2, []string{"--task", "classify"}},
 		{[]string{"eval", "-r", "x", "--plot", "x.html", "x.json"}, 2, []string{"--plot", ".png"}},
-		{[]string{"eval", "-r", "x", t.TempDir()}, 1, []string{"no folder with pictures"}},
+		{[]string{"eval", "-r", "x", t.TempDir()}, 1, []string{"no folder with images"}},
 		{[]string{"render", "x", "--boards", "0"}, 2, []string{"--boards"}},
 		{[]string{"render", "x", "--task", "segment"}, 2, []string{"--task"}},
 		{[]string{"render", "x", "--set", "spare"}, 2, []string{"--set", "demo, test or training"}},
 		{[]string{"render", t.TempDir(), "--products", "0"}, 2, []string{"Products is 0"}},
-		{[]string{"render", "testdata"}, 1, []string{"holds something already"}},
+		{[]string{"render", "testdata"}, 1, []string{"is not empty"}},
 		{[]string{"bench", "--boards", "2", "--seconds", "0"}, 2, []string{"--seconds"}},
 		{[]string{"bench", "--boards", "2", "--plot", "x.html"}, 2, []string{"--sweep"}},
 		{[]string{"bench", "--boards", "2", "--sweep", "0"}, 2, []string{"--sweep", "above 0"}},
@@ -323,7 +323,7 @@ func TestErrorsNameTheRemedyAndTheExitStatus(t *testing.T) {
 		{[]string{"frobnicate"}, 2, []string{"frobnicate"}},
 		{[]string{"strem", "--recipe", "x"}, 2, []string{`"strem"`, `mean "stream"`}},
 		{[]string{"models", "activat", "x@2"}, 2, []string{`mean "activate"`, "assay models --help"}},
-		{[]string{"models", "push", t.TempDir()}, 1, []string{"no folder of a model version", "my-models/scratch-net/2"}},
+		{[]string{"models", "push", t.TempDir()}, 1, []string{"not a model version folder", "my-models/scratch-net/2"}},
 	} {
 		_, errs, status := assay(t, nil, c.args...)
 		if status != c.status {

@@ -24,14 +24,15 @@ func (a *app) partsCommand() *cobra.Command {
 	var cursor, bind string
 	cmd := &cobra.Command{
 		Use:   "parts [serial]",
-		Short: "Show what became of parts: the newest, those of a serial, or changes as they come (--watch)",
-		Long: "Show what became of parts: the newest, those of a serial, or changes as they come (--watch). A part is one run: one\n" +
-			"measurement of a serial at one station, joined from its frames. Simulated frames make no part.\n\n" +
-			"With --json each part is a line; where --limit left some out, the last line is {\"next_cursor\": \"...\"}: give it to\n" +
-			"--cursor, with the same filter, for the page after. Lines of --watch are {\"parts\": [...], \"cursor\": \"...\"}: keep the\n" +
-			"last cursor, and a watch that gives it to --cursor goes on there; --cursor 0 begins with the first change.\n\n" +
-			"A serial that was read after the pictures is brought to its part by --bind, which names any result of it.\n\n" +
-			"Exit status: 0 the node answered, 3 parts of other nodes are missing, 1 an error, 2 wrong usage.",
+		Short: "List parts, or follow changes (--watch)",
+		Long: "List the newest parts or those of one serial, or follow changes with --watch. A part is one run: the\n" +
+			"frames of one measurement of a serial at one station. Simulated frames create no parts.\n\n" +
+			"--json prints one part per line. If --limit cuts the list, the last line is {\"next_cursor\":\n" +
+			"\"...\"}: pass it to --cursor with the same filter for the next page. --watch prints {\"parts\":\n" +
+			"[...], \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the\n" +
+			"first change.\n\n" +
+			"--bind assigns a serial that was read after inspection. It takes the id of any result of the part.\n\n" +
+			"Exit status: 0 success, 1 an error, 2 wrong usage.",
 		Example: "  assay parts SN1\n  assay parts SN9 --bind 208f21b5ff2d93c47320dc96cf64a647\n  assay parts --lot LOT-7 --verdict FAIL,UNDETERMINED\n  assay parts --watch --json --cursor 0",
 		Args:    cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -68,9 +69,9 @@ func (a *app) partsCommand() *cobra.Command {
 	when.register(flags)
 	flags.IntVarP(&limit, "limit", "n", 20, "show at most this many")
 	flags.BoolVar(&all, "all", false, "show all that match")
-	flags.BoolVar(&watch, "watch", false, "go on with each change until interrupted")
-	flags.StringVar(&cursor, "cursor", "", "go on after this cursor")
-	flags.StringVar(&bind, "bind", "", "say that the part of this result has the serial, which it had not when it was measured")
+	flags.BoolVar(&watch, "watch", false, "follow changes until interrupted")
+	flags.StringVar(&cursor, "cursor", "", "resume after this cursor")
+	flags.StringVar(&bind, "bind", "", "assign the serial to the part of this result id")
 	return cmd
 }
 
@@ -99,18 +100,18 @@ func partRow(p *assayv1.Part) []string {
 	}
 }
 
-// viewsOf says what is there of a part and what is not: "top PASS, bottom missing; another run decides".
+// viewsOf summarises a part's views: "top PASS, bottom missing; another run decides".
 func viewsOf(p *assayv1.Part) string {
 	var views []string
 	for _, v := range p.GetViews() {
 		views = append(views, strings.TrimSpace(v.GetView()+" "+verdictName(v.GetVerdict())))
 	}
 	for _, view := range p.GetMissing() {
-		word := " awaited"
+		state := " awaited"
 		if p.GetClosed() {
-			word = " missing"
+			state = " missing"
 		}
-		views = append(views, view+word)
+		views = append(views, view+state)
 	}
 	text := strings.Join(views, ", ")
 	if p.GetReplaced() {
@@ -140,7 +141,7 @@ func (a *app) listParts(ctx context.Context, client assayv1.PartServiceClient, r
 	return a.printParts(rows, req.GetCursor())
 }
 
-// printParts shows a list of parts, and how to go on where there are more.
+// printParts prints a page, and the cursor of the next one.
 func (a *app) printParts(rows []*assayv1.Part, next string) error {
 	if a.JSON {
 		for _, p := range rows {
@@ -165,7 +166,7 @@ func (a *app) printParts(rows []*assayv1.Part, next string) error {
 		return err
 	}
 	if next != "" {
-		fmt.Fprintf(a.Out, "More match: go on with --cursor %s, or see --all.\n", next)
+		fmt.Fprintf(a.Out, "More match: continue with --cursor %s, or see --all.\n", next)
 	}
 	return nil
 }
@@ -218,9 +219,9 @@ func (a *app) interlockCommand() *cobra.Command {
 	var since string
 	cmd := &cobra.Command{
 		Use:   "interlock SERIAL --line LINE --station STATION",
-		Short: "Ask whether a part may move on from a station",
-		Long: "Ask whether a part may move on from a station: only when its latest run there is complete and PASS.\n\n" +
-			"Exit status: 0 it may, 3 it may not, 1 an error (and so no yes), 2 wrong usage.",
+		Short: "Check whether a part may leave a station",
+		Long: "Check whether a part may leave a station. Its latest run there must be complete and PASS.\n\n" +
+			"Exit status: 0 it may, 1 an error (hold the part), 2 wrong usage, 3 it may not.",
 		Example: "  assay interlock SN1 --line line-1 --station station-1 && echo go",
 		Args:    cli.Args(1, 1, "the part's serial"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -18,7 +18,7 @@ func (a *app) profileCommand() *cobra.Command {
 	measure := false
 	cmd := &cobra.Command{
 		Use:   "profile name[@version]",
-		Short: "Show how a model was measured on the node's machine, and how it runs there",
+		Short: "Show a model's performance profile and execution plan on the node",
 		Args:  cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			conn, err := a.Dial()
@@ -39,7 +39,7 @@ func (a *app) profileCommand() *cobra.Command {
 			return a.describeProfile(p)
 		},
 	}
-	cmd.Flags().BoolVar(&measure, "measure", false, "measure it now, although it was measured before")
+	cmd.Flags().BoolVar(&measure, "measure", false, "measure again even if a profile exists")
 	return cmd
 }
 
@@ -61,22 +61,22 @@ func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
 		p.GetMeasured().AsTime().Local().Format(time.DateTime), p.GetTook().AsDuration().Round(time.Millisecond), how)
 	switch {
 	case p.GetIdle() == nil && !p.GetComplete():
-		fmt.Fprintln(a.Out, "idle: a frame that comes alone runs by one thread too; whether all threads on it are faster was not measured")
+		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism was not measured")
 	case p.GetIdle() == nil:
-		fmt.Fprintln(a.Out, "idle: a frame that comes alone runs by one thread too; all threads on it are not a tenth faster")
+		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent")
 	}
 	for _, refused := range p.GetRefused() {
 		fmt.Fprintln(a.Out, "WARNING:", refused)
 	}
 	if !p.GetComplete() {
-		fmt.Fprintln(a.Out, "incomplete: the time or the threads did not suffice, so this is not kept; measure again when the node has less to do")
+		fmt.Fprintln(a.Out, "incomplete: too little time or too few threads, so this profile is not cached; measure again when the node is less busy")
 	}
 	switch {
 	case !p.GetLoaded():
 		fmt.Fprintln(a.Out, "now: not loaded by this plan")
 		return nil
 	case p.GetWaits():
-		fmt.Fprintln(a.Out, "now: it runs in another way until it is loaded next")
+		fmt.Fprintln(a.Out, "now: this plan takes effect when the model is next loaded")
 	}
 	a.describeRuns("one thread", p.GetNarrow())
 	a.describeRuns("all threads", p.GetWide())

@@ -14,10 +14,10 @@ func (a *app) releaseCommand() *cobra.Command {
 	req := &assayv1.ReleasePartsRequest{}
 	cmd := &cobra.Command{
 		Use:   "release {SERIAL... | --all} --reason TEXT",
-		Short: "Let measurements from before a restore count again",
-		Long: "After a restore the interlock holds all earlier parts: a FAIL that came after the backup is lost. Release parts of\n" +
-			"which you know otherwise that they did not fail. Their verdicts stay as they are; your name and reason are recorded.\n" +
-			"This is for admins, see 'assay keys --help'.\n\n" + asksOnly,
+		Short: "Release parts that the interlock holds after a restore",
+		Long: "After a restore the interlock holds all earlier parts, because a FAIL after the backup would be\n" +
+			"lost. Release parts that you know from another source did not fail. Their verdicts do not change;\n" +
+			"your name and reason are recorded. Requires the admin role: see 'assay keys --help'.\n\n" + exitStatusHelp,
 		Example: "  assay release SN1 SN2 --reason 'the MES has no later result'\n" +
 			"  assay release --all --reason 'moved to a new disk while the node was stopped'",
 		Args: cobra.ArbitraryArgs,

@@ -26,15 +26,14 @@ func (a *app) renderCommand() *cobra.Command {
 	var png bool
 	cmd := &cobra.Command{
 		Use:   "render folder",
-		Short: "Write rendered boards with their truth, as a set for eval, and a recipe that judges them",
-		Long: "Write rendered boards with their truth, as a set for eval, and a recipe for the shipped model that judges them. For\n" +
-			"each task the set has the form that eval reads:\n\n" +
-			"  detect    FOLDER/images/coco.json and the pictures, of four products\n" +
-			"  classify  FOLDER/images/CLASS/: boards with one defect, of one product\n" +
-			"  anomaly   FOLDER/images/test/KIND/, boards with one defect and good ones, of one product, and masks: the defects' boxes\n" +
-			"\nThe recipe is FOLDER/recipes/rendered-TASK.yaml. Boards for training, tests and demonstration are sets that never meet.\n" +
-			"The same flags give the same pixels everywhere.\n\n" +
-			"Exit status: 0 all is written, 1 an error, 2 wrong usage.",
+		Short: "Generate a labelled set of synthetic boards and a recipe for it",
+		Long: "Generate a labelled set of synthetic boards for 'assay eval', and a recipe for the built-in " +
+			"model.\nThe layout depends on the task:\n\n  detect    FOLDER/images/coco.json and the images, of " +
+			"four products\n  classify  FOLDER/images/CLASS/: boards with one defect, of one product\n  anomaly   " +
+			"FOLDER/images/test/KIND/, boards with one defect and good ones, of one product, and masks: the " +
+			"defects' boxes\n\nThe recipe is FOLDER/recipes/rendered-TASK.yaml. The training, test and demo sets " +
+			"are disjoint.\nThe same flags give the same pixels everywhere.\n\nExit status: 0 success, 1 an " +
+			"error, 2 wrong usage.",
 		Example: "  assay render my-set --boards 100 && assayd --set recipes.dir=my-set/recipes &\n" +
 			"  assay eval --recipe rendered-detect --report-at 0.05 my-set/images/coco.json",
 		Args: cli.Args(1, 1, "the folder to write"),
@@ -55,7 +54,7 @@ func (a *app) renderCommand() *cobra.Command {
 				return fmt.Errorf("%w: --task %q: give detect, classify or anomaly", errUsage, task)
 			}
 			if entries, err := os.ReadDir(args[0]); err == nil && len(entries) > 0 {
-				return fmt.Errorf("%s holds something already: remove it or name another folder", args[0])
+				return fmt.Errorf("%s is not empty: remove it or name another folder", args[0])
 			}
 			if err := r.write(boards); err != nil {
 				return err
@@ -68,7 +67,7 @@ func (a *app) renderCommand() *cobra.Command {
 	f.IntVar(&boards, "boards", 100, "boards to render")
 	f.StringVar(&set, "set", "test", "demo, test or training")
 	f.IntVar(&products, "products", 4, "with --task detect: layouts, each with its template")
-	f.IntVar(&good, "good", 25, "with --task detect or anomaly: how many of a hundred boards have no defect")
+	f.IntVar(&good, "good", 25, "with --task detect or anomaly: percentage of boards without defects")
 	f.StringVar(&size, "size", "640x640", "width and height of a board in pixels")
 	f.BoolVar(&png, "png", false, "write PNG (default: JPEG of quality 95)")
 	f.StringVar(&task, "task", string(eval.Detect), "detect, classify or anomaly")
@@ -159,10 +158,10 @@ func (r *renderer) write(boards int) error {
 // board writes one board, and its truth where that lies in files of its own.
 func (r *renderer) board(b synthetic.Board) error {
 	name, kind := b.Serial+".jpg", "good"
-	picture, err := b.JPEG(95)
+	encoded, err := b.JPEG(95)
 	if r.png {
 		name = b.Serial + ".png"
-		picture, err = synthetic.PNG(b.Test)
+		encoded, err = synthetic.PNG(b.Test)
 	}
 	if err != nil {
 		return fmt.Errorf("encode board %s: %w", b.Serial, err)
@@ -172,9 +171,9 @@ func (r *renderer) board(b synthetic.Board) error {
 	}
 	switch r.task {
 	case eval.Classify:
-		return r.file(picture, kind, name)
+		return r.file(encoded, kind, name)
 	case eval.Anomaly:
-		if err := r.file(picture, "test", kind, name); err != nil || kind == "good" {
+		if err := r.file(encoded, "test", kind, name); err != nil || kind == "good" {
 			return err
 		}
 		mask := image.NewGray(b.Test.Rect)
@@ -189,7 +188,7 @@ func (r *renderer) board(b synthetic.Board) error {
 	case eval.Detect:
 		r.annotate(b, name)
 	}
-	return r.file(picture, name)
+	return r.file(encoded, name)
 }
 
 // annotate adds a board's boxes to the COCO file.

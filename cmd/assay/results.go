@@ -27,7 +27,7 @@ func (a *app) resultsCommand() *cobra.Command {
 	var cursor, heatmap, drawn, falseCalls string
 	cmd := &cobra.Command{
 		Use:     "results [id]",
-		Short:   "Show recorded results: the newest, one by its id, or new ones as they come (--watch)",
+		Short:   "List results, show one by id, or follow changes (--watch)",
 		Long:    resultsHelp,
 		Example: "  assay results --verdict FAIL,REVIEW --since 2h\n  assay results 208f21b5ff2d93c47320dc96cf64a647\n  assay results 208f21b5ff2d93c47320dc96cf64a647 --picture seen.png\n  assay results --lot LOT-7 --all --json\n  assay results --watch --json --cursor 0",
 		Args:    cli.Args(0, 1, "at most one"),
@@ -72,25 +72,25 @@ func (a *app) resultsCommand() *cobra.Command {
 	cmd.Flags().IntVarP(&limit, "limit", "n", 20, "show at most this many")
 	cmd.Flags().BoolVar(&all, "all", false, "show all that match")
 	cmd.Flags().BoolVar(&ascending, "ascending", false, "oldest first")
-	cmd.Flags().BoolVar(&watch, "watch", false, "go on with each change until interrupted")
-	cmd.Flags().StringVar(&cursor, "cursor", "", "go on after this cursor")
-	cmd.Flags().StringVar(&drawn, "picture", "", "draw the frame of the result with this id, and what was found on it, to a PNG file")
-	cmd.Flags().StringVar(&falseCalls, "false-calls", "", "write the frames that were called and that people found good into a folder")
+	cmd.Flags().BoolVar(&watch, "watch", false, "follow changes until interrupted")
+	cmd.Flags().StringVar(&cursor, "cursor", "", "resume after this cursor")
+	cmd.Flags().StringVar(&drawn, "picture", "", "write the result's annotated image to this PNG file")
+	cmd.Flags().StringVar(&falseCalls, "false-calls", "", "export the images of false calls to this folder")
 	cmd.Flags().StringVar(&heatmap, "heatmap", "", "write the heatmap of the result with this id to a file, as PNG")
 	return cmd
 }
 
-const resultsHelp = "Show recorded results: the newest, one by its id, or new ones as they come (--watch). Simulated frames are left out\n" +
-	"unless --simulated says otherwise.\n\n" +
-	"With --json each result is a line; where --limit left some out, the last line is {\"next_cursor\": \"...\"}: give it to\n" +
-	"--cursor, with the same filter, for the page after. Lines of --watch are {\"result\": ..., \"cursor\": \"...\"}: keep the\n" +
-	"last cursor, and a watch that gives it to --cursor goes on there; --cursor 0 begins with the first result.\n\n" +
-	"--picture FILE draws one result's frame: what was called in red (FAIL) or amber (REVIEW) with its number, class and score,\n" +
-	"what was not in thin grey, masks and a heatmap laid over it.\n\n" +
-	"--false-calls FOLDER writes the frames that were called and that people found good, all that match: they are the best to\n" +
-	"learn from ('assayd teach --add').\n\n" +
-	"In a cluster any node shows the results of all nodes.\n\n" +
-	"Exit status: 0 the node answered, 3 results of other nodes are missing, 1 an error, 2 wrong usage."
+const resultsHelp = "List the newest results, show one by id, or follow changes with --watch. Simulated frames are\n" +
+	"excluded by default. In a cluster, any node shows the results of all nodes.\n\n" +
+	"--json prints one result per line. If --limit cuts the list, the last line is {\"next_cursor\":\n" +
+	"\"...\"}: pass it to --cursor with the same filter for the next page. --watch prints {\"result\":\n" +
+	"..., \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the first\n" +
+	"result.\n\n" +
+	"--picture FILE writes one result's annotated image. Called defects are red (FAIL) or amber (REVIEW),\n" +
+	"with number, class and score. Other candidates are grey. Masks and the heatmap are overlaid.\n\n" +
+	"--false-calls FOLDER exports all matching images that the model called and an operator passed. Use\n" +
+	"them for retraining with 'assayd teach --add'.\n\n" +
+	"Exit status: 0 success, 1 an error, 2 wrong usage."
 
 // receivedFormat is how tables show a time.
 const receivedFormat = "01-02 15:04:05.000"
@@ -147,7 +147,7 @@ func (a *app) printResults(rows []*assayv1.Result, next string) error {
 		return err
 	}
 	if next != "" {
-		fmt.Fprintf(a.Out, "More match: go on with --cursor %s, or see --all.\n", next)
+		fmt.Fprintf(a.Out, "More match: continue with --cursor %s, or see --all.\n", next)
 	}
 	return nil
 }
@@ -191,19 +191,19 @@ func resultRow(r *assayv1.Result) []string {
 	}
 	return []string{
 		r.GetId(), cli.Dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), r.GetReceived().AsTime().Local().Format(receivedFormat), infer,
-		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageWord(r.GetImage()), cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
+		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageColumn(r.GetImage()), cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
 	}
 }
 
-// imageWord is the state of a result's image, "-" where there never was one, as for a gap.
-func imageWord(im *assayv1.ImageInfo) string {
+// imageColumn is the state of a result's image, "-" where there never was one, as for a gap.
+func imageColumn(im *assayv1.ImageInfo) string {
 	if im.GetSize() == 0 {
 		return "-"
 	}
 	return imageState(im.GetState())
 }
 
-// deciding returns the judgement that stands for the result in a table: the last one that says its effective verdict.
+// deciding returns the judgement that represents the result in a table: the last one with its effective verdict.
 func deciding(r *assayv1.Result) *assayv1.Judgement {
 	js := r.GetJudgements()
 	for i := len(js) - 1; i >= 0; i-- {
@@ -236,11 +236,11 @@ func (a *app) showResult(ctx context.Context, client assayv1.ResultServiceClient
 	return a.describeResult(resp.GetResult())
 }
 
-// writeHeatmap writes the picture of a result's first heatmap to a file.
+// writeHeatmap writes the image of a result's first heatmap to a file.
 func writeHeatmap(r *assayv1.Result, file string) error {
 	for _, j := range r.GetJudgements() {
-		if picture := j.GetHeatmap().GetPng(); len(picture) > 0 {
-			return os.WriteFile(file, picture, 0o644) //nolint:gosec // a picture for whoever may read the folder
+		if encoded := j.GetHeatmap().GetPng(); len(encoded) > 0 {
+			return os.WriteFile(file, encoded, 0o644) //nolint:gosec // an image for whoever may read the folder
 		}
 	}
 	return fmt.Errorf("result %s has no heatmap: only anomaly models give one", r.GetId())
@@ -282,14 +282,14 @@ func (a *app) describeResult(r *assayv1.Result) error {
 			fmt.Fprintf(a.Out, "  ms: %s\n", steps)
 		}
 		if f := j.GetFacts(); f != nil {
-			fmt.Fprintf(a.Out, "  picture: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f", f.GetWidth(), f.GetHeight(), f.GetMean(), f.GetContrast(), f.GetSharpness())
+			fmt.Fprintf(a.Out, "  image: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f", f.GetWidth(), f.GetHeight(), f.GetMean(), f.GetContrast(), f.GetSharpness())
 			if f.GetAligned() {
 				fmt.Fprintf(a.Out, ", shifted by %.2f, %.2f px", f.GetShiftX(), f.GetShiftY())
 			}
 			fmt.Fprintln(a.Out)
 		}
 		if h := j.GetHeatmap(); h != nil {
-			fmt.Fprintf(a.Out, "  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its picture\n", boxOf(h.GetArea(), 1), h.GetLow(), h.GetHigh())
+			fmt.Fprintf(a.Out, "  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its image\n", boxOf(h.GetArea(), 1), h.GetLow(), h.GetHigh())
 		}
 		if err := a.defectTable(j.GetDefects()); err != nil {
 			return err
@@ -298,7 +298,7 @@ func (a *app) describeResult(r *assayv1.Result) error {
 	for _, n := range r.GetAnnounced() {
 		fmt.Fprintf(a.Out, "\nAnnounced: %s by %s %s at %s\n", verdictName(n.GetVerdict()), strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")), n.GetReason(), n.GetAt().AsTime().Local().Format(time.RFC3339Nano))
 	}
-	return a.wordTable(r)
+	return a.dispositionTable(r)
 }
 
 func (a *app) defectTable(defects []*assayv1.Defect) error {
@@ -312,7 +312,7 @@ func (a *app) defectTable(defects []*assayv1.Defect) error {
 	}
 	return a.Table(header, func(w io.Writer) {
 		for _, d := range defects {
-			called, verdict := "no", "-" // what is not called asks for nothing
+			called, verdict := "no", "-" // an uncalled candidate has no verdict
 			if d.GetCalled() {
 				called, verdict = "yes", verdictName(d.GetVerdict())
 			}
@@ -350,13 +350,13 @@ func imageOf(im *assayv1.ImageInfo) string {
 	if im.GetSize() == 0 {
 		return "none came"
 	}
-	words := []string{strings.ToLower(trimEnum(im.GetFormat().String(), "IMAGE_FORMAT_")), fmt.Sprintf("%d bytes", im.GetSize())}
+	fields := []string{strings.ToLower(trimEnum(im.GetFormat().String(), "IMAGE_FORMAT_")), fmt.Sprintf("%d bytes", im.GetSize())}
 	for _, sum := range [][2]string{{"xxh128", im.GetXxh128()}, {"sha256", im.GetSha256()}} {
 		if sum[1] != "" {
-			words = append(words, sum[0]+" "+sum[1])
+			fields = append(fields, sum[0]+" "+sum[1])
 		}
 	}
-	return strings.Join(append(words, imageState(im.GetState())), ", ")
+	return strings.Join(append(fields, imageState(im.GetState())), ", ")
 }
 
 // timingsOf lists the steps that were measured. The commit is not among them in the record: it ends after the row is

@@ -24,14 +24,15 @@ func newRoot() *cobra.Command {
 	a := &app{cli.App{Out: os.Stdout, Width: cli.TerminalWidth(os.Stdout), Program: cli.Self(), Version: version}}
 	root := &cobra.Command{
 		Use:   "assay",
-		Short: "Stream frames into an Assay node, and see what became of them",
-		Long: "Stream frames into an Assay node, and see what became of them.\n\n" +
-			"Exit status: 0 all is well, 1 an error, 2 wrong usage, 3 it ran to the end but not all is well (a frame without a\n" +
-			"recorded model verdict, a part that may not pass, a node that is not ready, an agreement that is too low).",
+		Short: "Send images to an Assay node, query its results and administer it",
+		Long: "Send images to an Assay node, query its results and administer it.\n\n" +
+			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 a check failed (a frame without a recorded\n" +
+			"model verdict, a part that may not pass, a node that is not ready, too few defects found in the\n" +
+			"demo).",
 		Example: "  assay demo --dir my-demo --stay 600                       # try it: a node, boards, verdicts, a recipe to copy\n\n" +
 			"  assayd --set recipes.dir=my-recipes &                     # 1. start a node\n" +
 			"  assay status && assay recipes                             # 2. see that it is ready\n" +
-			"  assay stream --recipe my-product my-pictures/             # 3. send pictures to it\n" +
+			"  assay stream --recipe my-product my-pictures/             # 3. send images to it\n" +
 			"  assay results --verdict FAIL,REVIEW,UNDETERMINED          # 4. see what is not good, and why\n" +
 			"  assay results 208f21b5ff2d93c47320dc96cf64a647            # 5. one result with its evidence",
 		Version:       version,
@@ -42,9 +43,9 @@ func newRoot() *cobra.Command {
 	}
 	var credential string
 	root.PersistentFlags().StringVar(&a.Addr, "addr", cli.DefaultAddr, "the node's gRPC address")
-	root.PersistentFlags().StringVar(&credential, "as", "", "credential file that an admin made with 'assay keys create' (default: $ASSAY_CREDENTIAL)")
+	root.PersistentFlags().StringVar(&credential, "as", "", "credential file from 'assay keys create' (default: $ASSAY_CREDENTIAL)")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.ChooseNode(cmd, credential) }
-	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object a line, for scripts")
+	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object per line, for scripts")
 	usage.CheckFlags(root)
 	a.addCommands(root)
 	return root
@@ -69,8 +70,8 @@ func (a *app) addCommands(root *cobra.Command) {
 	root.AddCommand(versionCommand())
 }
 
-// asksOnly is the exit status of commands that only ask a node.
-const asksOnly = "Exit status: 0 the node answered, 1 an error, 2 wrong usage."
+// exitStatusHelp documents the exit status of commands without a check.
+const exitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage."
 
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
@@ -87,8 +88,8 @@ func versionCommand() *cobra.Command {
 // silent is a bar that is not shown.
 func silent() *progressbar.ProgressBar { return progressbar.DefaultSilent(-1) }
 
-// with asks one service of the node; doing says what for.
-func with[Client any](a *app, cmd *cobra.Command, doing string, client func(grpc.ClientConnInterface) Client, ask func(context.Context, Client) error) error {
+// with calls one service of the node; doing prefixes its errors.
+func with[Client any](a *app, cmd *cobra.Command, doing string, client func(grpc.ClientConnInterface) Client, call func(context.Context, Client) error) error {
 	conn, err := a.Dial()
 	if err != nil {
 		return err
@@ -96,7 +97,7 @@ func with[Client any](a *app, cmd *cobra.Command, doing string, client func(grpc
 	defer conn.Close()
 	ctx, cancel := cli.CallContext(cmd.Context())
 	defer cancel()
-	if err := ask(ctx, client(conn)); err != nil {
+	if err := call(ctx, client(conn)); err != nil {
 		return a.Explain(doing, err)
 	}
 	return nil

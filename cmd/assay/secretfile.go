@@ -28,7 +28,7 @@ func (a *app) withSecretFile(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return errors.Join(err, os.Remove(*path))
 		}
-		fmt.Fprintf(os.Stderr, "Wrote %s. It is a secret: bring it to its place, and keep no copy.\n", *path)
+		fmt.Fprintf(os.Stderr, "Wrote %s. It is a secret: move it to its holder, and keep no copy.\n", *path)
 		return nil
 	}
 	return cmd

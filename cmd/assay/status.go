@@ -16,9 +16,9 @@ import (
 func (a *app) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show how the node is: ready or why not, storage and days left, frames so far",
-		Long: "Show how the node is: ready or why not, storage and days left, frames so far.\n\n" +
-			"Exit status: 0 it is ready, 3 it is not, 1 an error, 2 wrong usage.",
+		Short: "Show the node's readiness, storage and frame counts",
+		Long: "Show the node's readiness, warnings, storage and frame counts.\n\n" +
+			"Exit status: 0 ready, 1 an error, 2 wrong usage, 3 not ready.",
 		Example: "  assay status\n  assay --addr 10.0.0.5:7070 status --json",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -68,7 +68,7 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 		fmt.Fprintf(w, "data\t%s: %s used, %s free\n", st.GetDirectory(), humanize.IBytes(st.GetUsedBytes()), humanize.IBytes(st.GetFreeBytes()))
 		fmt.Fprintf(w, "results\t%d\n", st.GetResults())
 		fmt.Fprintf(w, "images\t%s of %s; %s\n", humanize.IBytes(st.GetImageBytes()), humanize.IBytes(st.GetImageBudgetBytes()), cli.Counts(st.GetImages()))
-		days := "not known yet: too little was recorded to tell the rate"
+		days := "not known yet: too little was recorded to estimate the rate"
 		if st.DaysLeft != nil {
 			days = fmt.Sprintf("%.1f at the last day's rate", st.GetDaysLeft())
 		}

@@ -24,8 +24,8 @@ func (a *app) streamCommand() *cobra.Command {
 	var simulated, quiet bool
 	limits := camera.DefaultStream()
 	cmd := &cobra.Command{
-		Use:     "stream [folder | picture ...]",
-		Short:   "Send pictures to a node as a camera does, and show each verdict",
+		Use:     "stream [folder | image ...]",
+		Short:   "Send images to a node as a camera does, and show each verdict",
 		Long:    streamHelp,
 		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch /var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,7 +55,7 @@ func (a *app) streamCommand() *cobra.Command {
 				a.printLeftOut(src.Folder.LeftOut())
 			}
 			if errors.Is(err, cli.ErrNoFrame) && src.Watch != "" {
-				return nil // a watch ends when it is interrupted, and there need not have been a picture by then
+				return nil // a watch ends when it is interrupted, and there need not have been an image by then
 			}
 			return err
 		},
@@ -64,29 +64,29 @@ func (a *app) streamCommand() *cobra.Command {
 	cam.Register(f, "station-1")
 	f.Lookup("budget").Usage = "time from sending to verdict (0: with --watch and --rate the recipe's, else as long as it takes)"
 	cli.RegisterSourceFlags(cmd, &src)
-	f.StringVar(&policy, "policy", "block", "when too many frames are kept: block, drop-oldest, drop-newest")
-	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "frames kept until they are recorded, at most")
-	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "bytes of their images, at most")
-	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded apart from the line's")
-	f.BoolVarP(&quiet, "quiet", "q", false, "only the sum at the end")
+	f.StringVar(&policy, "policy", "block", "what to do when the buffer is full: block, drop-oldest, drop-newest")
+	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "maximum frames buffered until they are recorded")
+	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "maximum image bytes buffered until they are recorded")
+	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded separately from production")
+	f.BoolVarP(&quiet, "quiet", "q", false, "print only the summary")
 	return cmd
 }
 
-const streamHelp = "Send pictures to a node as a camera does: a folder (with frames.csv for serial, view, lot, ... if there is one), single\n" +
-	"files, a folder that another program writes into (--watch), a film (--video) or rendered boards (--boards). Each frame is\n" +
-	"kept and sent again, to any of the nodes, until one has it on disk.\n\n" +
-	"JPEG, PNG, BMP, TIFF, PGM and PPM are read, whatever a file is called. Pictures of more than 8 bits need --levels.\n\n" +
-	"What has been recorded before has time: it waits for its verdict as long as that takes. With --watch and --rate, as at a\n" +
-	"line, the recipe's budget holds, and --budget for both.\n\n" +
-	"Lot, work order, product and recipe that neither flags nor frames.csv state are those of the station's job order ('assay job'), also\n" +
-	"when that changes while pictures are sent.\n\n" +
-	"Exit status: 0 every frame was judged by the model and recorded, 3 not so, 1 an error, 2 wrong usage."
+const streamHelp = "Send images to a node as a camera does. The source is a folder (with an optional frames.csv for\n" +
+	"serial, view, lot, ...), single files, a watched folder (--watch), a video (--video) or rendered\n" +
+	"boards (--boards). Each frame is buffered and retried on any node until it is recorded.\n\n" +
+	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n\n" +
+	"Stored images wait for their verdict as long as it takes. With --watch and --rate the recipe's\n" +
+	"budget applies, as on a line. --budget overrides both.\n\n" +
+	"Lot, work order, product and recipe default to the station's current job order ('assay job').\n\n" +
+	"Exit status: 0 every frame was judged by the model and recorded, 1 an error, 2 wrong usage, 3 some\n" +
+	"frames were not judged or recorded."
 
-// stream runs a source to its end and shows what became of each shot.
+// stream runs a source to its end and shows each outcome.
 func (a *app) stream(ctx context.Context, s *camera.Stream, src cli.Stamped, quiet bool) error {
 	bar := cli.Progress(src.Len(), "stream")
 	if !quiet && term.IsTerminal(int(os.Stdout.Fd())) {
-		bar = silent() // the rows tell how far it is
+		bar = silent() // the rows show the progress
 	}
 	sum := cli.NewTally()
 	stopNotices := stillWaiting(s)
@@ -126,8 +126,7 @@ func (a *app) stream(ctx context.Context, s *camera.Stream, src cli.Stamped, qui
 	return sum.Check()
 }
 
-// stillWaiting says what for while nothing comes: a picture that has time waits long for a node that is away or slow.
-// What it returns ends it.
+// stillWaiting prints a notice while no answers arrive, until stop is called.
 func stillWaiting(s *camera.Stream) (stop func()) {
 	tick, done := time.NewTicker(15*time.Second), make(chan struct{})
 	go func() {
@@ -186,7 +185,7 @@ func (a *app) printOutcomeJSON(shot camera.Shot, o camera.Outcome) error {
 	return a.PrintJSON(line)
 }
 
-// printLeftOut names what lies in a folder and was not sent.
+// printLeftOut lists the skipped files of a folder.
 func (a *app) printLeftOut(left []camera.LeftOut) {
 	names := map[string][]string{}
 	for _, l := range left {

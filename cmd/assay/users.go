@@ -21,15 +21,15 @@ import (
 func (a *app) usersCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "users",
-		Short: "Say who may log in at the review station",
-		Long: "Say who may log in at the review station from another machine. This is an admin's, as 'assay keys' is. A forgotten password is mended by\n" +
-			"removing the account and adding it again.\n\n" + asksOnly,
+		Short: "Manage accounts for the review page",
+		Long: "Manage the accounts that log in to the review page from other machines. To reset a password, remove\n" +
+			"the account and add it again. Requires the admin role: see 'assay keys --help'.\n\n" + exitStatusHelp,
 		Args: cli.Args(0, 0, "add, list or remove"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{
 		Use:   "list",
-		Short: "Show who may log in",
+		Short: "List the accounts",
 		Args:  cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withAccess(cmd, "list accounts", func(ctx context.Context, c assayv1.AccessServiceClient) error {
@@ -65,7 +65,7 @@ func (a *app) addUserCommand() *cobra.Command {
 		Use:     "add NAME",
 		Short:   "Add an account; the password is asked for, or read from standard input",
 		Example: "  assay users add anna --role reviewer --line L3",
-		Args:    cli.Args(1, 1, "the name by which he logs in"),
+		Args:    cli.Args(1, 1, "the login name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			account.Name = args[0]
 			password, err := readPassword(cmd.InOrStdin())
@@ -81,8 +81,8 @@ func (a *app) addUserCommand() *cobra.Command {
 			})
 		},
 	}
-	add.Flags().StringVar(&account.Role, "role", "", "what he may do: monitor, viewer, reviewer, engineer or admin (required)")
-	add.Flags().StringSliceVar(&account.Lines, "line", nil, "lines that he has to do with (default: all)")
+	add.Flags().StringVar(&account.Role, "role", "", "role: monitor, viewer, reviewer, engineer or admin (required)")
+	add.Flags().StringSliceVar(&account.Lines, "line", nil, "limit access to these lines (default: all)")
 	return add
 }
 
@@ -96,7 +96,7 @@ func (a *app) listAccounts(accounts []*assayv1.Account) error {
 		return nil
 	}
 	if len(accounts) == 0 {
-		fmt.Fprintln(a.Out, "Nobody has an account: add one with 'assay users add NAME --role ROLE'.")
+		fmt.Fprintln(a.Out, "There are no accounts: add one with 'assay users add NAME --role ROLE'.")
 		return nil
 	}
 	return a.Table("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
@@ -123,8 +123,8 @@ func readPassword(in io.Reader) (string, error) {
 		return strings.TrimRight(line, "\r"), nil
 	}
 	var typed [2]string
-	for i, ask := range []string{"Password: ", "Again: "} {
-		fmt.Fprint(os.Stderr, ask)
+	for i, call := range []string{"Password: ", "Again: "} {
+		fmt.Fprint(os.Stderr, call)
 		text, err := term.ReadPassword(int(os.Stdin.Fd()))
 		fmt.Fprintln(os.Stderr)
 		if err != nil {

@@ -30,10 +30,10 @@ func (a *app) pushCommand() *cobra.Command {
 	named := ""
 	cmd := &cobra.Command{
 		Use:   "push folder",
-		Short: "Bring a model version to the node, beside those that it has",
-		Long: "Bring a model version to the node, beside those that it has. Nothing is activated. The folder is that of the version, as\n" +
-			"in a repository: its last two names are the model's name and the version's number. A version is never changed: pushed\n" +
-			"again it is left as it is, and with other files it is refused.\n\n" + asksOnly,
+		Short: "Upload a model version to the node",
+		Long: "Upload a model version without activating it. The folder's path ends in NAME/VERSION, as in a model\n" +
+			"repository. Versions are immutable: pushing the same files again has no effect, and different files\n" +
+			"are rejected.\n\n" + exitStatusHelp,
 		Example: "  assay models push my-models/scratch-net/2\n  assay models push export/ --name scratch-net@3",
 		Args:    cli.Args(1, 1, "one folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,7 +50,7 @@ func (a *app) pushCommand() *cobra.Command {
 			return a.push(cmd.Context(), dir, name, version)
 		},
 	}
-	cmd.Flags().StringVar(&named, "name", "", "name@version, where the folder is not called so")
+	cmd.Flags().StringVar(&named, "name", "", "name@version (default: from the folder's path)")
 	return cmd
 }
 
@@ -58,7 +58,7 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	at := filepath.Join(dir, models.ManifestFile)
 	text, err := os.ReadFile(at)
 	if err != nil {
-		return fmt.Errorf("%s is no folder of a model version: name that of one, such as my-models/scratch-net/2: %w", dir, err)
+		return fmt.Errorf("%s is not a model version folder: name one, such as my-models/scratch-net/2: %w", dir, err)
 	}
 	manifest, err := models.ParseManifest(at, text)
 	if err != nil {
@@ -97,7 +97,7 @@ func (a *app) push(ctx context.Context, dir, name, version string) error {
 	if resp.GetExisted() {
 		how = "was there already"
 	}
-	_, err = fmt.Fprintf(a.Out, "%s@%s %s: digest %s\nIt is not active by that: assay models activate %s@%s\n", name, version, how, resp.GetModel().GetDigest(), name, version)
+	_, err = fmt.Fprintf(a.Out, "%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n", name, version, how, resp.GetModel().GetDigest(), name, version)
 	return err
 }
 
@@ -138,12 +138,12 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 	}
 }
 
-// signature is who asks for a change and why, for the record.
-type signature struct{ by, reason string }
+// auditFlags holds the author and reason of a change.
+type auditFlags struct{ by, reason string }
 
-func (s *signature) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.by, "by", whoAmI(), "who does it, for the record")
-	cmd.Flags().StringVar(&s.reason, "reason", "", "why, for the record")
+func (s *auditFlags) flags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.by, "by", whoAmI(), "your name, for the audit trail")
+	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit trail")
 }
 
 // whoAmI is the user of this program and the machine.
@@ -159,13 +159,13 @@ func whoAmI() string {
 }
 
 func (a *app) activateCommand() *cobra.Command {
-	var s signature
+	var s auditFlags
 	cmd := &cobra.Command{
 		Use:   "activate name@version",
-		Short: "Let a model version judge for the recipes that name the model without a version",
-		Long: "Let a model version judge for the recipes that name the model without a version. The node loads and warms it and holds\n" +
-			"its answers against its golden set first; frames are judged by the version before until then, and on any error it\n" +
-			"stays. Who, when and why is recorded: see 'assay models history'.\n\n" + asksOnly,
+		Short: "Activate a model version",
+		Long: "Activate a model version for all recipes that name the model without a version. The node first loads\n" +
+			"it, warms it up and checks it against its golden set. The previous version stays active until then,\n" +
+			"and on any error. The change is recorded: see 'assay models history'.\n\n" + exitStatusHelp,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
 		Args:    cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -173,7 +173,7 @@ func (a *app) activateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.ask(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
+			return a.withModels(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				resp, err := c.ActivateModel(ctx, &assayv1.ActivateModelRequest{Name: name, Version: version, By: s.by, Reason: s.reason})
 				if err != nil {
 					return a.Explain("activate", err)
@@ -194,15 +194,15 @@ func (a *app) activateCommand() *cobra.Command {
 }
 
 func (a *app) rollbackCommand() *cobra.Command {
-	var s signature
+	var s auditFlags
 	cmd := &cobra.Command{
 		Use:   "rollback name",
-		Short: "Let the model version judge again that was active before the present one",
-		Long: "Let the model version judge again that was active before the present one. Rolled back a second time it comes forward\n" +
-			"again; to go back further, activate a version by its number.\n\n" + asksOnly,
+		Short: "Reactivate the previous model version",
+		Long: "Reactivate the previous model version. A second rollback undoes the first. To go back further,\n" +
+			"activate a version by its number.\n\n" + exitStatusHelp,
 		Args: cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.ask(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
+			return a.withModels(cmd.Context(), activationTime, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				resp, err := c.RollbackModel(ctx, &assayv1.RollbackModelRequest{Name: args[0], By: s.by, Reason: s.reason})
 				if err != nil {
 					return a.Explain("roll back", err)
@@ -222,14 +222,14 @@ func (a *app) removeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rm name@version",
 		Short: "Remove a model version that was pushed",
-		Long:  "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" + asksOnly,
+		Long:  "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" + exitStatusHelp,
 		Args:  cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, version, err := nameAndVersion(args[0])
 			if err != nil {
 				return err
 			}
-			return a.ask(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
+			return a.withModels(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				if _, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{Name: name, Version: version}); err != nil {
 					return a.Explain("remove", err)
 				}
@@ -243,10 +243,10 @@ func (a *app) historyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "history [name]",
 		Short: "Show which model version became active when, by whom and why",
-		Long:  "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" + asksOnly,
+		Long:  "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" + exitStatusHelp,
 		Args:  cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.ask(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
+			return a.withModels(cmd.Context(), time.Minute, func(ctx context.Context, c assayv1.ModelServiceClient) error {
 				resp, err := c.ListActivations(ctx, &assayv1.ListActivationsRequest{Name: strings.Join(args, "")})
 				if err != nil {
 					return a.Explain("list activations", err)
@@ -285,8 +285,8 @@ func (a *app) printSwitch(x *assayv1.Activation) error {
 	return err
 }
 
-// ask makes one call, which may take some time.
-func (a *app) ask(ctx context.Context, limit time.Duration, do func(context.Context, assayv1.ModelServiceClient) error) error {
+// withModels makes one call, which may take some time.
+func (a *app) withModels(ctx context.Context, limit time.Duration, do func(context.Context, assayv1.ModelServiceClient) error) error {
 	conn, err := a.Dial()
 	if err != nil {
 		return err

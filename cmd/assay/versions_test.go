@@ -45,7 +45,7 @@ func TestAVersionsLifeByCommands(t *testing.T) {
 		{[]string{"push", dir}, 0, []string{"pcb-pair@2 pushed: digest ", "assay models activate pcb-pair@2"}},
 		{[]string{"push", dir}, 0, []string{"pcb-pair@2 was there already"}},
 		{[]string{"push", "../../models/pcb-pair/1", "--name", "pcb-pair@2"}, 1, []string{"exists already", "a number of its own"}},
-		{[]string{"push", "../../models"}, 1, []string{"no folder of a model version"}},
+		{[]string{"push", "../../models"}, 1, []string{"not a model version folder"}},
 		{[]string{"rollback", "pcb-pair"}, 1, []string{"assay: roll back model pcb-pair: ", "no version of pcb-pair was active before"}},
 		{[]string{"activate", "pcb-pair@2", "--by", "ann", "--reason", "new lot"}, 0, []string{"version 2 is active, 1 was before"}},
 		{[]string{"activate", "pcb-pair@2"}, 0, []string{"is active already"}},

@@ -18,12 +18,12 @@ import (
 	"github.com/assay-vision/assay/teach"
 )
 
-// golden is what the command is asked for.
+// golden holds the command's flags.
 type golden struct {
-	pictures, references []string
-	rendered             int
-	reportAt             float64
-	write                bool
+	images, references []string
+	rendered           int
+	reportAt           float64
+	write              bool
 }
 
 // goldenCommand records golden sets. load reads the configuration.
@@ -31,11 +31,12 @@ func goldenCommand(load func() (node.Config, error)) *cobra.Command {
 	var g golden
 	cmd := &cobra.Command{
 		Use:   "golden folder",
-		Short: "Record what a model version says of pictures on this machine, as its golden set",
-		Long: "Record what a model version says of pictures on this machine now, as the golden set of its manifest. The folder is that of\n" +
-			"the version, .../NAME/VERSION; no node is needed. The section is printed, or with --write put into model.yaml in place of\n" +
-			"the one before, the pictures into golden/ beside it. A version that a node has already must not be changed: give it a\n" +
-			"new number. Look at the answers before you trust them: they are what the model says, right or wrong.",
+		Short: "Record a model version's output on sample images as its golden set",
+		Long: "Run a model version on sample images and record the output as its golden set. The folder's path ends\n" +
+			"in NAME/VERSION; no node is needed. The manifest section is printed. With --write it replaces the\n" +
+			"one in model.yaml, and the images are copied into golden/.\n\n" +
+			"Do not change a version that a node already has: give it a new number. Check the recorded output,\n" +
+			"because it includes the model's mistakes.",
 		Example: "  assayd golden my-models/scratch-net/2 --picture a.png --picture b.png --write\n" +
 			"  assayd golden my-models/pair-net/1 --picture a.png --reference a-template.png",
 		Args: func(_ *cobra.Command, args []string) error {
@@ -53,10 +54,10 @@ func goldenCommand(load func() (node.Config, error)) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringArrayVar(&g.pictures, "picture", nil, "a PNG or JPEG; may be repeated")
-	f.StringArrayVar(&g.references, "reference", nil, "the template of the picture at the same place, where the model compares with one; may be repeated")
-	f.IntVar(&g.rendered, "rendered", 0, "take so many boards that are drawn, with their templates, in place of pictures")
-	f.Float64Var(&g.reportAt, "report-at", 0.3, "the score from which on a candidate is expected")
+	f.StringArrayVar(&g.images, "picture", nil, "a PNG or JPEG; may be repeated")
+	f.StringArrayVar(&g.references, "reference", nil, "template for the corresponding --picture, if the model needs one; may be repeated")
+	f.IntVar(&g.rendered, "rendered", 0, "use this many rendered boards and their templates instead of image files")
+	f.Float64Var(&g.reportAt, "report-at", 0.3, "minimum score of an expected candidate")
 	f.BoolVar(&g.write, "write", false, "write into the folder")
 	return cmd
 }
@@ -77,34 +78,34 @@ func (g golden) run(ctx context.Context, out io.Writer, cfg node.Config, dir str
 	if err := set.Write(dir); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "%s: %d pictures are in %s now\n", dir, len(pictures), filepath.Join(dir, "model.yaml"))
+	_, err = fmt.Fprintf(out, "%s: %d images are in %s now\n", dir, len(pictures), filepath.Join(dir, "model.yaml"))
 	return err
 }
 
-// read returns the pictures that are asked for.
+// read returns the images that are asked for.
 func (g golden) read() ([]teach.GoldenImage, error) {
 	switch {
-	case g.rendered > 0 && len(g.pictures)+len(g.references) > 0:
-		return nil, fmt.Errorf("%w: --rendered stands in place of --picture and --reference: leave one out", errUsage)
+	case g.rendered > 0 && len(g.images)+len(g.references) > 0:
+		return nil, fmt.Errorf("%w: --rendered replaces --picture and --reference: leave one out", errUsage)
 	case g.rendered > 0:
 		return renderedBoards(g.rendered)
-	case len(g.pictures) == 0:
-		return nil, fmt.Errorf("%w: no picture: give --picture FILE, once for each", errUsage)
-	case len(g.references) != 0 && len(g.references) != len(g.pictures):
-		return nil, fmt.Errorf("%w: %d --reference for %d --picture: give one for each, or none", errUsage, len(g.references), len(g.pictures))
+	case len(g.images) == 0:
+		return nil, fmt.Errorf("%w: no image: give --picture FILE, once for each", errUsage)
+	case len(g.references) != 0 && len(g.references) != len(g.images):
+		return nil, fmt.Errorf("%w: %d --reference for %d --picture: give one for each, or none", errUsage, len(g.references), len(g.images))
 	}
 	var out []teach.GoldenImage
-	for i, file := range g.pictures {
-		p := teach.GoldenImage{Name: pictureName(file)}
+	for i, file := range g.images {
+		p := teach.GoldenImage{Name: imageName(file)}
 		if slices.ContainsFunc(out, func(o teach.GoldenImage) bool { return o.Name == p.Name }) {
-			return nil, fmt.Errorf("%w: two pictures are called %s: rename one", errUsage, p.Name)
+			return nil, fmt.Errorf("%w: two images are called %s: rename one", errUsage, p.Name)
 		}
 		var err error
-		if p.Image, err = readPicture(file); err != nil {
+		if p.Image, err = readImage(file); err != nil {
 			return nil, err
 		}
 		if len(g.references) > 0 {
-			if p.Reference, err = readPicture(g.references[i]); err != nil {
+			if p.Reference, err = readImage(g.references[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -113,19 +114,19 @@ func (g golden) read() ([]teach.GoldenImage, error) {
 	return out, nil
 }
 
-func readPicture(file string) ([]byte, error) {
+func readImage(file string) ([]byte, error) {
 	data, err := os.ReadFile(file)
 	if err == nil && !bytes.HasPrefix(data, []byte("\x89PNG")) && !bytes.HasPrefix(data, []byte("\xff\xd8")) {
 		err = fmt.Errorf("%s is neither PNG nor JPEG: convert it", file)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the picture: %w", err)
+		return nil, fmt.Errorf("read the image: %w", err)
 	}
 	return data, nil
 }
 
-// pictureName is a file's name without its ending, as a version's file may be called.
-func pictureName(file string) string {
+// imageName returns a file's stem, reduced to the characters allowed in a model version.
+func imageName(file string) string {
 	base := strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
 	return strings.TrimLeft(strings.Map(func(r rune) rune {
 		if 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '_' || r == '-' {

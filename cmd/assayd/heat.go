@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/teach"
 )
 
-// drawHeat draws a good picture beside itself, with the places red that are unlike the other pictures.
+// drawHeat draws a good image beside itself, with the places red that are unlike the other images.
 func drawHeat(p teach.ScoredImage) image.Image {
 	w, h := p.Seen.Rect.Dx(), p.Seen.Rect.Dy()
 	out := image.NewNRGBA(image.Rect(0, 0, 2*w+8, h))

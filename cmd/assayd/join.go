@@ -12,9 +12,10 @@ import (
 func joinCommand(load func() (node.Config, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:   "join INVITATION",
-		Short: "Make this machine's node one of a cluster, before its first start",
-		Long: "Get what a node of a cluster needs from the one that printed the invitation ('assay cluster invite'), and put it in the data\n" +
-			"directory. An invitation holds for an hour, and for one node. What is printed belongs into the node's configuration.",
+		Short: "Join a cluster before the node's first start",
+		Long: "Redeem an invitation from 'assay cluster invite', and store the cluster's secrets in the data\n" +
+			"directory. An invitation is valid for one hour and one node. Add the printed settings to the node's\n" +
+			"configuration.",
 		Example: "  assay cluster invite --out node2.invite            # on a node of the cluster\n  assayd join node2.invite >> assay.yaml             # on the new one",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {

@@ -19,7 +19,7 @@ import (
 var version = "dev"
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), ending()...)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	defer stop()
 	switch cmd, err := command().ExecuteContextC(ctx); {
 	case errors.Is(err, errUsage):
@@ -31,8 +31,8 @@ func main() {
 	}
 }
 
-// ending returns the signals that drain the node. A terminal that is closed sends SIGHUP, which nohup has ignored.
-func ending() []os.Signal {
+// stopSignals returns the signals that drain the node. A terminal that is closed sends SIGHUP, which nohup has ignored.
+func stopSignals() []os.Signal {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) {
 		signals = append(signals, syscall.SIGHUP)
@@ -59,8 +59,9 @@ func command() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "assayd",
 		Short: "Run an Assay node until SIGTERM, SIGINT or SIGHUP, which drain it",
-		Long: "Run an Assay node until SIGTERM, SIGINT or SIGHUP, which drain it: frames that are in are judged, recorded and answered,\n" +
-			"then cameras are sent elsewhere. Without --config it runs on defaults with the models that ship inside it.",
+		Long: "Run an Assay node. SIGTERM, SIGINT and SIGHUP drain it: accepted frames are judged, recorded and\n" +
+			"answered, then cameras fail over to other nodes. Without --config it uses the defaults and the\n" +
+			"built-in models.",
 		Version:       version,
 		Args:          noArgs,
 		SilenceUsage:  true,
@@ -75,10 +76,10 @@ func command() *cobra.Command {
 	}
 	usage.CheckFlags(root)
 	root.PersistentFlags().StringVarP(&path, "config", "c", "", "configuration file (YAML)")
-	root.PersistentFlags().StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be given again")
+	root.PersistentFlags().StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")
 	root.AddCommand(&cobra.Command{
 		Use:   "config",
-		Short: "Print the effective configuration, each field with its unit, its effect and what zero means",
+		Short: "Print the effective configuration with a description of each setting",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := load()

@@ -1,5 +1,4 @@
-// Package usage tells whoever typed a command what is wrong with it, alike for both programs. It does not know their
-// commands.
+// Package usage reports command-line usage errors in the same way for all programs. It does not know their commands.
 package usage
 
 import (
@@ -39,7 +38,7 @@ func Mistyped(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("%w: unknown command %q", Err, args[0])
 }
 
-// Explain writes a wrong usage of cmd as a program's last words: what is wrong, and where the right use stands.
+// Explain formats a usage error of cmd, with a pointer to its --help.
 func Explain(cmd *cobra.Command, err error) string {
 	return fmt.Sprintf("%s: %v\nSee '%s --help'.", cmd.Root().Name(), err, cmd.CommandPath())
 }

@@ -20,9 +20,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// patience is how long a node may take for what it does by itself: loading a model, looking at a folder, draining. It
-// is long because a machine may be busy, and no test measures by it.
-const patience = 10 * time.Minute
+// waitTimeout limits waits for the node's background work. It is generous for busy machines; no test measures by it.
+const waitTimeout = 10 * time.Minute
 
 // Node is a node that runs in this process. Its methods are called from the test's goroutine.
 type Node struct {
@@ -35,8 +34,8 @@ type Node struct {
 	client *grpc.ClientConn
 }
 
-// Start starts a node with the models that ship, an empty directory of recipes that it looks at every 20 ms, and free
-// ports; change (may be nil) sees the configuration before. The node is stopped when the test ends.
+// Start starts a node on free ports, with the built-in models and an empty recipe directory that it scans every 20 ms.
+// change, if not nil, edits the configuration first. The node stops when the test ends.
 func Start(t testing.TB, change func(*node.Config)) *Node {
 	t.Helper()
 	n := Prepare(t, change)
@@ -44,7 +43,7 @@ func Start(t testing.TB, change func(*node.Config)) *Node {
 	return n
 }
 
-// Prepare is a node that was not started yet: see Start. Its Config may be changed until then.
+// Prepare is Start without starting the node. Its Config may be changed until it starts.
 func Prepare(t testing.TB, change func(*node.Config)) *Node {
 	t.Helper()
 	dir := t.TempDir()
@@ -55,7 +54,7 @@ func Prepare(t testing.TB, change func(*node.Config)) *Node {
 	cfg.Recipes.ScanEvery = 20 * time.Millisecond
 	cfg.Listen.GRPC, cfg.Listen.HTTP = "127.0.0.1:0", "127.0.0.1:0"
 	cfg.Images.MinFree = 0 // whatever is free where the tests run
-	// seconds at each start, for a node that answers a few frames
+	// Profiling would add seconds to each start.
 	cfg.Inference.Measure = 0
 	cfg.Cluster.LocalCAFile = filepath.Join(filepath.Dir(dir), "local-ca.pem") // one for all nodes of a test
 	cfg.Log.Level = "debug"
@@ -91,7 +90,7 @@ func (n *Node) Start() {
 	n.stop, n.ended = stop, make(chan error, 1)
 	go func() {
 		err := running.Run(ctx)
-		end, cancel := context.WithTimeout(context.Background(), patience)
+		end, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		if cerr := running.Close(end); err == nil { //nolint:contextcheck // ctx has ended by then
 			err = cerr
@@ -117,13 +116,12 @@ func (n *Node) Stop() {
 		if err != nil {
 			n.t.Errorf("the node ended with: %v", err)
 		}
-	case <-time.After(2 * patience):
+	case <-time.After(2 * waitTimeout):
 		n.t.Errorf("the node does not end")
 	}
 }
 
-// Restart stops the node and starts it on the same data and ports; between may change what lies on its disk or its
-// configuration.
+// Restart stops the node and starts it on the same data and ports; between may change its files or its configuration.
 func (n *Node) Restart(between func(*node.Config)) {
 	n.t.Helper()
 	n.Stop()
@@ -180,7 +178,7 @@ func (n *Node) WaitReady() {
 		if r := n.Readiness(); !r.Ready {
 			return fmt.Errorf("not ready: %q", r.Reasons)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 		defer cancel()
 		resp, err := assayv1.NewRecipeServiceClient(n.Conn()).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
 		for _, r := range resp.GetRecipes() {
@@ -192,10 +190,10 @@ func (n *Node) WaitReady() {
 	})
 }
 
-// Get asks the node's HTTP side.
+// Get sends a GET request to the node.
 func (n *Node) Get(path string, header http.Header) (status int, got http.Header, body []byte) {
 	n.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTPAddr()+path, nil)
 	if err != nil {
@@ -237,10 +235,10 @@ func (l *logBuffer) String() string {
 	return l.b.String()
 }
 
-// Until asks every few milliseconds until is says nil, and fails the test with its last word when it does not for long.
+// Until polls is until it returns nil. On timeout it fails the test with the last error.
 func Until(t testing.TB, what string, is func() error) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -251,7 +249,7 @@ func Until(t testing.TB, what string, is func() error) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("%s: not so after %v: %v", what, patience, err)
+			t.Fatalf("%s: not so after %v: %v", what, waitTimeout, err)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// BoardRecipe is the text of a recipe called name for drawn boards on the model that ships, with the templates of
+// BoardRecipe is the text of a recipe called name for rendered boards and the built-in model, with the templates of
 // WriteTemplates. It keeps every image and leaves a minute for a frame, whatever else the machine does.
 func BoardRecipe(name string) string {
 	return `name: ` + name + `
@@ -42,7 +42,7 @@ func (n *Node) WriteTemplates(series *synthetic.Series) {
 	}
 }
 
-// WriteRecipe puts a recipe's text into a file of the recipes' directory, at once as a good editor does.
+// WriteRecipe atomically writes a file into the recipe directory.
 func (n *Node) WriteRecipe(file, text string) {
 	n.t.Helper()
 	path := filepath.Join(n.Config.Recipes.Dir, file)

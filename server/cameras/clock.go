@@ -21,12 +21,12 @@ const (
 	stoppedBehind = 365 * 24 * time.Hour
 )
 
-// wallClock learns a camera's usual offset, and tells by it how late an image may be.
+// wallClock learns a camera's usual offset, and estimates from it how late an image may be.
 type wallClock struct {
 	known bool
 	// offset is the sender's wall clock minus the camera's. It outlives the process; 0 until it is known.
 	offset time.Duration
-	// base is the image that came with the least delay. It holds the camera against the node's monotonic clock.
+	// base is the image that came with the least delay. It relates the camera's clock to the node's monotonic clock.
 	base       reading
 	candidates []candidate
 	repeated   candidate // the first of the last images that all had the same date
@@ -50,7 +50,8 @@ type candidate struct {
 func (c *wallClock) doubt(r reading, sender time.Time) time.Duration {
 	offset := bounded(sender.Sub(r.camera))
 	bySender := offset - c.offset
-	if c.repeats(r) && bySender > stoppedBehind { // such a date says nothing, and its doubt would never end
+	// such a date carries no information, and would leave the camera in doubt permanently
+	if c.repeats(r) && bySender > stoppedBehind {
 		return 0
 	}
 	late := bySender
@@ -113,7 +114,7 @@ func bounded(d time.Duration) time.Duration {
 	return min(max(d, -2*inspection.MaxAge), 2*inspection.MaxAge)
 }
 
-// transit measures how long the messages of one connection were under way, beyond the quickest of them.
+// transit measures the network delay of a connection's messages, relative to the fastest one.
 type transit struct {
 	received time.Time
 	sent     time.Duration // by the sender's monotonic clock

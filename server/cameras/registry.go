@@ -19,7 +19,7 @@ const (
 	conflictMemory = 10 * time.Minute
 	// maxTracked bounds the cameras and the views that are remembered. Those in use are never forgotten.
 	maxTracked = 4096
-	// maxViews bounds the views of one connection that are told apart. Further ones count as the empty view.
+	// maxViews bounds the views of one connection that are tracked. Further ones count as the empty view.
 	maxViews = 256
 )
 
@@ -39,7 +39,7 @@ type Registry struct {
 
 type camera struct {
 	clock wallClock
-	saved *time.Duration // the offset that the store has
+	saved *time.Duration // the persisted offset
 	late  time.Duration  // the doubt of its last image
 	conns []*Conn
 }
@@ -52,12 +52,12 @@ type sender struct{ camera, host string }
 func (s sender) String() string { return s.camera + " at " + cmp.Or(s.host, "this machine") }
 
 type view struct {
-	key        viewKey
-	conns      []*Conn
-	lastSender sender
-	lastFrame  map[sender]time.Time
-	rivals     [2]sender // that were last seen together
-	together   time.Time
+	key         viewKey
+	conns       []*Conn
+	lastSender  sender
+	lastFrame   map[sender]time.Time
+	conflicting [2]sender // that were last seen together
+	conflictAt  time.Time
 }
 
 // NewRegistry returns an empty registry. shared lists the stations, as LINE/STATION, whose cameras belong together.
@@ -106,8 +106,8 @@ func (r *Registry) camera(name inspection.CameraName) *camera {
 	return r.cameras[name]
 }
 
-// Namesake returns session and host of another client that is connected under the same name. Empty: there is none.
-func (c *Conn) Namesake() (session, host string) {
+// Duplicate returns the session and host of another client with the same camera name, or empty strings.
+func (c *Conn) Duplicate() (session, host string) {
 	c.registry.mu.Lock()
 	defer c.registry.mu.Unlock()
 	for _, other := range c.camera.conns {
@@ -167,7 +167,7 @@ func (c *Conn) Claim(name string) inspection.Conflict {
 		// returns.
 		maps.DeleteFunc(v.lastFrame, func(_ sender, at time.Time) bool { return now.Sub(at) > conflictMemory })
 		if _, back := v.lastFrame[c.sender]; back {
-			v.rivals, v.together = [2]sender{v.lastSender, c.sender}, now
+			v.conflicting, v.conflictAt = [2]sender{v.lastSender, c.sender}, now
 		}
 	}
 	v.lastSender, v.lastFrame[c.sender] = c.sender, now
@@ -190,7 +190,7 @@ func (c *Conn) view(name string) *view {
 	return c.views[name]
 }
 
-// claimants returns the connections of a view. A camera's namesakes count until their first frame says otherwise:
+// claimants returns the connections of a view. Other clients with the same camera name count until their first frame:
 // after a node's restart either of two stations may be the first to send.
 func (r *Registry) claimants(v *view, camera string) []*Conn {
 	name := inspection.CameraName{Line: v.key.line, Station: v.key.station, Camera: camera}
@@ -205,14 +205,14 @@ func (r *Registry) claimants(v *view, camera string) []*Conn {
 	return all
 }
 
-// conflict holds one session against the others of the view, and names who is involved.
+// conflict compares one session with the others of the view, and names the cameras involved.
 func (r *Registry) conflict(v *view, of sender, session string) (conflict inspection.Conflict, who []string) {
 	if slices.Contains(r.shared, v.key.line+"/"+v.key.station) {
 		return inspection.NoConflict, nil
 	}
 	for _, other := range r.claimants(v, of.camera) {
 		switch {
-		// nobody is here, or itself
+		// no connection, or the same one
 		case session == "" || other.key.Session == session && other.sender.camera == of.camera:
 		case other.sender != of:
 			conflict, who = max(conflict, inspection.ConflictCamera), append(who, of.String(), other.sender.String())
@@ -221,8 +221,8 @@ func (r *Registry) conflict(v *view, of sender, session string) (conflict inspec
 			who = append(who, fmt.Sprintf("%s (session %s)", of, session), fmt.Sprintf("%s (session %s)", of, other.key.Session))
 		}
 	}
-	if conflict == inspection.NoConflict && !v.together.IsZero() && time.Since(v.together) <= conflictMemory {
-		return inspection.ConflictCamera, []string{v.rivals[0].String(), v.rivals[1].String()}
+	if conflict == inspection.NoConflict && !v.conflictAt.IsZero() && time.Since(v.conflictAt) <= conflictMemory {
+		return inspection.ConflictCamera, []string{v.conflicting[0].String(), v.conflicting[1].String()}
 	}
 	return conflict, who
 }
@@ -266,7 +266,7 @@ func (r *Registry) UnsavedOffsets() map[inspection.CameraName]time.Duration {
 	return unsaved
 }
 
-// LoadOffsets takes the usual offsets that the store has. What this process has measured itself stands.
+// LoadOffsets applies persisted offsets. Offsets that this process measured take precedence.
 func (r *Registry) LoadOffsets(offsets map[inspection.CameraName]time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -274,7 +274,8 @@ func (r *Registry) LoadOffsets(offsets map[inspection.CameraName]time.Duration) 
 		c := r.camera(name)
 		if c.clock.base.node.IsZero() {
 			c.clock.known, c.clock.offset = true, offset
-		} else if len(c.conns) == 0 && c.saved != nil && *c.saved != offset && offset != c.clock.offset { // it is at another node now
+		} else if len(c.conns) == 0 && c.saved != nil && *c.saved != offset && offset != c.clock.offset {
+			// The camera has moved to another node.
 			c.clock = wallClock{known: true, offset: offset}
 		}
 		c.saved = &offset

@@ -74,7 +74,7 @@ func run(ctx context.Context) error {
 	}
 	// As a node does: a goroutine that wakes up finds a free slot of Go's scheduler although others are calling C, and
 	// Go's monitor takes nothing from the raw loop.
-	node.Settle(0, slog.New(slog.DiscardHandler))
+	node.TuneScheduler(0, slog.New(slog.DiscardHandler))
 	results, err := benchmarks.Run(ctx, cfg)
 	if err != nil {
 		return err

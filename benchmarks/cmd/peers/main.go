@@ -68,7 +68,7 @@ func run(ctx context.Context) error {
 	}
 	defer os.RemoveAll(dir)
 	cfg.Dir = dir
-	node.Settle(0, slog.New(slog.DiscardHandler)) // as the client of `make bench`
+	node.TuneScheduler(0, slog.New(slog.DiscardHandler)) // as the client of `make bench`
 	results, err := benchmarks.RunPeers(ctx, cfg)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 	"github.com/assay-vision/assay/cmd/usage"
 )
 
-// benchFrames is how many different pictures a benchmark holds in memory and sends round and round.
+// benchFrames is how many different images a benchmark holds in memory and sends in a loop.
 const benchFrames = 64
 
 type app struct{ *cli.App }
@@ -33,7 +33,7 @@ func Command(shared *cli.App) *cobra.Command {
 	var sweep sweepFlags
 	cmd := &cobra.Command{
 		Use:   "bench [folder]",
-		Short: "Load a node with simulated frames, and show frames a second and the time to the verdict",
+		Short: "Measure a node's throughput and latency with simulated frames",
 		Long:  benchHelp,
 		Example: "  assay bench --recipe my-product --streams 4 --seconds 30 my-pictures/\n  assay bench --recipe demo-board --boards 64 --sweep 0.1,0.5,0.8,0.9 --plot latency.html\n" +
 			"  assay bench --recipe my-product --streams 12 --rate 120 --pattern together --budget 50ms my-pictures/",
@@ -52,7 +52,7 @@ func Command(shared *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			shots, err := pictures(cmd.Context(), source, benchFrames)
+			shots, err := loadShots(cmd.Context(), source, benchFrames)
 			if err := errors.Join(err, source.Close()); err != nil {
 				return err
 			}
@@ -69,32 +69,33 @@ func Command(shared *cli.App) *cobra.Command {
 	f := cmd.Flags()
 	cam.Register(f, "bench")
 	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send, instead of a folder")
-	f.StringVar(&src.CSV, "csv", "", "table of the frames (default: frames.csv in the folder, if there is one)")
-	f.Float64Var(&src.Rate, "rate", 0, "frames a second, all streams together (0: as fast as the node answers)")
+	f.StringVar(&src.CSV, "csv", "", "CSV file of frame metadata (default: frames.csv in the folder, if present)")
+	f.Float64Var(&src.Rate, "rate", 0, "total frames per second (0: as fast as the node answers)")
 	f.IntVar(&streams, "streams", 2, "cameras")
-	f.Float64Var(&seconds, "seconds", 10, "time to send for; of each load of a sweep")
-	f.Float64SliceVar(&sweep.loads, "sweep", nil, "loads to show latency at, as shares of the highest rate, such as 0.1,0.5,0.8,0.9,1.0")
-	f.StringVar(&sweep.pattern, "pattern", "", "when frames are due, with --rate or --sweep: poisson, cameras, together or bursts (default of --sweep: poisson)")
-	f.StringVar(&sweep.plot, "plot", "", "file for a page (HTML) with p50 and p99 against load; with --sweep")
-	f.Uint64Var(&sweep.seed, "seed", 1, "seed of the timetables: the same one offers the same load again")
+	f.Float64Var(&seconds, "seconds", 10, "duration of the run, or of each step of a sweep")
+	f.Float64SliceVar(&sweep.loads, "sweep", nil, "loads to test, as fractions of the maximum throughput, such as 0.1,0.5,0.8,0.9,1.0")
+	f.StringVar(&sweep.pattern, "pattern", "", "arrival pattern, with --rate or --sweep: poisson, cameras, together or bursts (default of --sweep: poisson)")
+	f.StringVar(&sweep.plot, "plot", "", "with --sweep: write an HTML plot of p50 and p99 against load to this file")
+	f.Uint64Var(&sweep.seed, "seed", 1, "random seed of the arrival schedule")
 	return cmd
 }
 
-const benchHelp = "Load a node with simulated frames from memory, and show frames a second and the time to the verdict. Without --rate\n" +
-	"each stream sends as fast as the node gives credits, which finds the highest rate; frames have an hour then, unless\n" +
-	"--budget says less: refusing those that are late would cost the node more than judging them. With --rate frames are due at fixed\n" +
-	"times, all streams together, and the time counts from when a frame was due, also if the node was behind.\n\n" +
-	"With --sweep the highest rate is found first, then shares of it are sent by timetables, --seconds each, and shown as\n" +
-	"latency against load; --plot writes that as a page that needs nothing but itself.\n\n" +
-	"--pattern says when the frames of --sweep or --rate are due:\n" +
-	"  poisson   each at random (of --sweep, where nothing is said)\n" +
-	"  cameras   each camera with a period, and a phase of its own\n" +
-	"  together  all cameras triggered at once, with one period\n" +
-	"  bursts    as many frames at once as there are --streams, the bursts at random\n\n" +
-	"Exit status: 0 every frame was judged by the model and recorded, 3 not so, 1 an error, 2 wrong usage."
+const benchHelp = "Send simulated frames from memory, and report throughput and latency.\n\n" +
+	"Without --rate, each stream sends as fast as its credits allow, which finds the maximum throughput.\n" +
+	"The budget then defaults to one hour, so that no frame is refused as late. With --rate, frames\n" +
+	"follow a fixed schedule, and latency counts from the scheduled time even if the node falls behind.\n\n" +
+	"--sweep first finds the maximum throughput, then offers fractions of it for --seconds each. --plot\n" +
+	"writes the result as a self-contained HTML page.\n\n" +
+	"--pattern sets the arrival pattern for --sweep and --rate:\n" +
+	"  poisson    random arrivals (default of --sweep)\n" +
+	"  cameras    periodic, each camera with its own phase\n" +
+	"  together   periodic, all cameras triggered at once\n" +
+	"  bursts     random bursts of --streams frames\n\n" +
+	"Exit status: 0 every frame was judged by the model and recorded, 1 an error, 2 wrong usage, 3 some\n" +
+	"frames were not judged or recorded."
 
-// pictures reads at most n shots into memory.
-func pictures(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
+// loadShots reads at most n shots into memory.
+func loadShots(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
 	var shots []camera.Shot
 	for len(shots) < n {
 		shot, err := src.Next(ctx)
@@ -102,26 +103,26 @@ func pictures(ctx context.Context, src camera.Source, n int) ([]camera.Shot, err
 			break
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read pictures: %w", err)
+			return nil, fmt.Errorf("read images: %w", err)
 		}
 		shots = append(shots, shot)
 	}
 	if len(shots) == 0 {
-		return nil, errors.New("there is no picture to send")
+		return nil, errors.New("there is no image to send")
 	}
 	return shots, nil
 }
 
-// memory yields shots round and round until its time is over.
-type memory struct {
+// memorySource yields shots in a loop until its time is over.
+type memorySource struct {
 	shots []camera.Shot
 	next  int
 	until time.Time
 }
 
-func (m *memory) Close() error { return nil }
+func (m *memorySource) Close() error { return nil }
 
-func (m *memory) Next(ctx context.Context) (camera.Shot, error) {
+func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
 	if time.Now().After(m.until) {
 		return camera.Shot{}, io.EOF
 	}
@@ -149,8 +150,8 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 			if err != nil {
 				return err
 			}
-			// Streams begin at different pictures, so that no two send the same one at the same time.
-			var src camera.Source = &memory{shots: shots, next: i * len(shots) / streams, until: until}
+			// Streams begin at different images, so that no two send the same one at the same time.
+			var src camera.Source = &memorySource{shots: shots, next: i * len(shots) / streams, until: until}
 			if rate > 0 {
 				if src, err = camera.NewPaced(src, rate/float64(streams)); err != nil {
 					return err
@@ -179,7 +180,7 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 	if a.JSON {
 		err = a.PrintJSON(map[string]any{"streams": streams, "rate": rate, "frames_per_second": float64(sum.Frames) / sum.Seconds, "picture_bytes": size / int64(len(shots)), "summary": sum})
 	} else {
-		_, err = fmt.Fprintf(a.Out, "%d streams, %d different pictures of %d bytes on average: %.1f frames/s\n%s\n", streams, len(shots), size/int64(len(shots)), float64(sum.Frames)/sum.Seconds, sum)
+		_, err = fmt.Fprintf(a.Out, "%d streams, %d different images of %d bytes on average: %.1f frames/s\n%s\n", streams, len(shots), size/int64(len(shots)), float64(sum.Frames)/sum.Seconds, sum)
 	}
 	return errors.Join(err, sum.Check())
 }

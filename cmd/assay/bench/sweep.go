@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sweepFlags ask for frames by a timetable: shares of the capacity, or one rate.
+// sweepFlags select an open-loop schedule: fractions of the capacity, or one rate.
 type sweepFlags struct {
 	loads   []float64
 	rate    float64 // without loads; frames a second, all cameras together
@@ -35,9 +35,9 @@ func (f sweepFlags) validate(streams int) error {
 	case !known:
 		return fmt.Errorf("%w: --pattern %q: write %s", usage.Err, f.pattern, strings.Join(slices.Sorted(maps.Keys(patterns())), ", "))
 	case len(f.loads) == 0 && f.rate == 0:
-		return fmt.Errorf("%w: --pattern says when frames are due, and without a rate each is sent as soon as it can be: add --rate or --sweep", usage.Err)
+		return fmt.Errorf("%w: --pattern needs a rate: add --rate or --sweep", usage.Err)
 	case streams == 1 && (f.pattern == "together" || f.pattern == "bursts"):
-		return fmt.Errorf("%w: --pattern %s is of several cameras: give 2 or more --streams", usage.Err, f.pattern)
+		return fmt.Errorf("%w: --pattern %s needs several cameras: give 2 or more --streams", usage.Err, f.pattern)
 	}
 	if len(f.loads) > 0 && f.rate > 0 {
 		return fmt.Errorf("%w: --sweep finds its rates by itself: leave --rate out", usage.Err)
@@ -47,16 +47,16 @@ func (f sweepFlags) validate(streams int) error {
 	}
 	for _, l := range f.loads {
 		if !(l > 0 && l <= 10) {
-			return fmt.Errorf("%w: --sweep %v: give shares of the capacity above 0, at most 10", usage.Err, l)
+			return fmt.Errorf("%w: --sweep %v: give fractions of the capacity above 0, at most 10", usage.Err, l)
 		}
 	}
 	return nil
 }
 
-// pattern is when frames are due.
+// pattern is an arrival pattern.
 type pattern struct {
-	words string
-	table func(rate float64, cameras int, length time.Duration, seed uint64) (load.Schedule, error)
+	description string
+	schedule    func(rate float64, cameras int, length time.Duration, seed uint64) (load.Schedule, error)
 }
 
 // patterns are those of --pattern.
@@ -90,7 +90,7 @@ type Point struct {
 	P999     float64 `json:"p999_ms"`
 	Max      float64 `json:"max_ms"`
 	LagP99   float64 `json:"generator_lag_p99_ms"`
-	Void     string  `json:"void,omitempty"` // why the point says nothing
+	Void     string  `json:"void,omitempty"` // why the point is invalid
 }
 
 // Report is a whole sweep.
@@ -105,7 +105,7 @@ type Report struct {
 	Points   []Point `json:"points"`
 }
 
-// sweep finds the node's capacity by a closed loop and then offers shares of it by timetables, or offers one rate.
+// sweep finds the node's capacity in a closed loop and then offers fractions of it, or offers one fixed rate.
 func (a *app) sweep(ctx context.Context, cam cli.CameraFlags, shots []camera.Shot, streams int, length time.Duration, f sweepFlags) error {
 	addr := a.Addr
 	if len(cam.Nodes) > 0 {
@@ -136,7 +136,7 @@ func (a *app) sweep(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 		if share > 0 {
 			rate = share * report.Capacity
 		}
-		table, err := patterns()[report.Pattern].table(rate, streams, length, f.seed+uint64(i))
+		table, err := patterns()[report.Pattern].schedule(rate, streams, length, f.seed+uint64(i))
 		if err != nil {
 			return err
 		}
@@ -159,14 +159,14 @@ func (a *app) sweep(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 	return report.verdict()
 }
 
-// fewRefused is the share of frames that the model may leave unjudged in a run that is to find the capacity.
-const fewRefused = 0.02
+// maxUnjudgedShare is the share of frames that the model may leave unjudged in a run that is to find the capacity.
+const maxUnjudgedShare = 0.02
 
-// capacity is the rate of right answers when every credit is in use, with a warning where it is too low because not all
-// were the model's: what a rule or the fallback answered does not count.
+// capacity measures model answers per second with every credit in use. It warns if answers by rules or the fallback
+// made the figure too low.
 func capacity(ctx context.Context, c *load.Client, length time.Duration, o load.Options) (rate float64, warning string, err error) {
 	o.Budget = cli.NoBudget                               // in a closed loop frames wait for each other
-	o.Patience = 2 * time.Minute                          // the last of them must not wait before what is sent next
+	o.Patience = 2 * time.Minute                          // drain the queue before the next step
 	if _, err := c.Closed(ctx, length/4, o); err != nil { // warm
 		return 0, "", err
 	}
@@ -175,11 +175,11 @@ func capacity(ctx context.Context, c *load.Client, length time.Duration, o load.
 		return 0, "", err
 	}
 	r := load.NewReport(out)
-	if refused := r.Frames - r.Judged; float64(refused) > fewRefused*float64(r.Frames) {
+	if refused := r.Frames - r.Judged; float64(refused) > maxUnjudgedShare*float64(r.Frames) {
 		warning = fmt.Sprintf("%d of %d frames were not judged by the model (%s)", refused, r.Frames, cli.CountNames(reasons(out)))
 	}
 	if rate = load.Throughput(out, length/10, length); rate == 0 {
-		return 0, "", fmt.Errorf("%w: the capacity cannot be told: %s: give more --seconds, or see 'assay recipes' and 'assay status'",
+		return 0, "", fmt.Errorf("%w: the capacity cannot be measured: %s: give more --seconds, or see 'assay recipes' and 'assay status'",
 			inspection.ErrNotReady, cmp.Or(warning, "no frame was judged in time"))
 	}
 	return rate, warning, nil
@@ -225,7 +225,7 @@ func (a *app) printSweep(r Report, plot string) error {
 	if r.Capacity > 0 {
 		fmt.Fprintf(a.Out, "Capacity %.1f frames/s, each sent as soon as there was a credit. ", r.Capacity)
 	}
-	fmt.Fprintf(a.Out, "%d cameras, recipe %s, pictures of %d bytes on average.\n\n", r.Streams, cli.Dash(r.Recipe), r.Bytes)
+	fmt.Fprintf(a.Out, "%d cameras, recipe %s, images of %d bytes on average.\n\n", r.Streams, cli.Dash(r.Recipe), r.Bytes)
 	if r.Warning != "" {
 		fmt.Fprintf(a.Out, "The capacity is too low, and so is every load: %s.\n\n", r.Warning)
 	}
@@ -241,7 +241,7 @@ func (a *app) printSweep(r Report, plot string) error {
 			fmt.Fprintf(w, "%s\t%.1f\t%d\t%.4f\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f\t%s\n", share, p.Offered, p.Frames, p.Goodput, p.P50, p.P99, p.P999, p.Max, p.LagP99, note)
 		}
 	})
-	fmt.Fprintf(a.Out, "\nTimes count from when a frame was due: %s. Fallback answers are among them.\n", patterns()[r.Pattern].words)
+	fmt.Fprintf(a.Out, "\nTimes count from when a frame was due: %s. Fallback answers are among them.\n", patterns()[r.Pattern].description)
 	for _, p := range r.Points {
 		if p.Void != "" {
 			fmt.Fprintf(a.Out, "%s is void: %s\n", p.name(), p.Void)
@@ -253,8 +253,8 @@ func (a *app) printSweep(r Report, plot string) error {
 	return err
 }
 
-// verdict is not well where the capacity is too low, a point is void, a load that the node can bear was not judged in
-// time but for a hundredth, or a rate that was asked for to the last frame.
+// verdict fails if the capacity is too low, a point is void, over 1 % of frames were late at up to half load, or any
+// frame was late at a fixed rate.
 func (r Report) verdict() error {
 	var bad []string
 	if r.Warning != "" {

@@ -28,7 +28,7 @@ func TestPatternsAreThoseOfTheGenerator(t *testing.T) {
 		most    int  // frames due at one time
 		streams bool // each camera has its own
 	}{"poisson": {1, false}, "cameras": {1, true}, "together": {6, true}, "bursts": {6, false}} {
-		s, err := patterns()[name].table(rate, cameras, length, 1)
+		s, err := patterns()[name].schedule(rate, cameras, length, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,7 @@ import (
 type Line struct {
 	Name string
 	X, Y []float64
-	Mark *Mark // a place to stand out; nil: none
+	Mark *Mark // a highlighted point; nil: none
 }
 
 // Mark is a place on the unit square.
@@ -47,7 +47,7 @@ func Curves(w io.Writer, title, xName, yName string, lines []Line) error {
 	for i, l := range lines {
 		with, width := colours[i%len(colours)], 2
 		if i >= len(colours) {
-			width = 1 // thin, for the colours come again
+			width = 1 // thinner once the colours repeat
 		}
 		points := make([]point, len(l.X))
 		for j := range points {

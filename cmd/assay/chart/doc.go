@@ -1,3 +1,3 @@
-// Package chart draws PNG pictures: curves over the unit square, matrices of counts, and frames with what was found on
+// Package chart draws PNG images: curves over the unit square, matrices of counts, and frames with what was found on
 // them. It needs the standard library alone.
 package chart

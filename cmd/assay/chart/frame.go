@@ -13,7 +13,7 @@ import (
 // Found is one defect of a frame.
 type Found struct {
 	Box    inspection.Box // px of the frame
-	Text   string         // stands beside the box
+	Text   string         // the label beside the box
 	Called bool           // drawn thick, with its text; the others are thin and grey
 	Fails  bool           // red; the other called ones are amber
 	Mask   *inspection.Mask
@@ -27,9 +27,9 @@ var (
 	hot      = color.RGBA{0xff, 0x2d, 0x00, 255}
 )
 
-// smallest is the shorter limit of a drawn frame's longer side, px: smaller ones are enlarged, or their text would
-// cover them.
-const smallest = 640
+// minFrameSide is the minimum length of the output's longer side, in px. Smaller frames are enlarged so that labels do
+// not cover them.
+const minFrameSide = 640
 
 // Frame writes a frame with what was found on it as PNG. heat, from 0 to 1 for each pixel, lies over it where it is not
 // nil. A frame of less than 640 px is enlarged by a whole number.
@@ -39,7 +39,7 @@ func Frame(w io.Writer, frame image.Image, found []Found, heat []float64) error 
 	if long == 0 {
 		return fmt.Errorf("draw a frame of %d x %d px: it has no pixels", b.Dx(), b.Dy())
 	}
-	enlarged := max((smallest+long-1)/long, 1)
+	enlarged := max((minFrameSide+long-1)/long, 1)
 	c, err := newCanvas(b.Dx()*enlarged, b.Dy()*enlarged)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func Frame(w io.Writer, frame image.Image, found []Found, heat []float64) error 
 			at := y/enlarged*b.Dx() + x/enlarged
 			p := color.RGBAModel.Convert(frame.At(b.Min.X+x/enlarged, b.Min.Y+y/enlarged)).(color.RGBA)
 			if heat != nil {
-				p = mixed(p, hot, 0.6*heat[at])
+				p = blend(p, hot, 0.6*heat[at])
 			}
 			c.SetRGBA(x, y, p)
 		}
@@ -80,12 +80,12 @@ func (c *canvas) tint(f Found, width, height, enlarged int) error {
 		return fmt.Errorf("the mask of %s: %w", f.Text, err)
 	}
 	if f.Mask.Width != width || f.Mask.Height != height {
-		return fmt.Errorf("the mask of %s, %d x %d px, is none of a frame of %d x %d px", f.Text, f.Mask.Width, f.Mask.Height, width, height)
+		return fmt.Errorf("the mask of %s, %d x %d px, does not match a frame of %d x %d px", f.Text, f.Mask.Width, f.Mask.Height, width, height)
 	}
 	for y := range c.Rect.Dy() {
 		for x := range c.Rect.Dx() {
 			if bits[y/enlarged*width+x/enlarged] {
-				c.SetRGBA(x, y, mixed(c.RGBAAt(x, y), f.colour(), 0.4))
+				c.SetRGBA(x, y, blend(c.RGBAAt(x, y), f.colour(), 0.4))
 			}
 		}
 	}
@@ -102,8 +102,8 @@ func (f Found) colour() color.RGBA {
 	return kept
 }
 
-// mixed lays a part of with, 0 to 1, over p.
-func mixed(p, with color.RGBA, part float64) color.RGBA {
+// blend blends a fraction, 0 to 1, of with into p.
+func blend(p, with color.RGBA, part float64) color.RGBA {
 	of := func(a, b uint8) uint8 { return uint8(math.Round(float64(a) + part*(float64(b)-float64(a)))) }
 	return color.RGBA{of(p.R, with.R), of(p.G, with.G), of(p.B, with.B), 255}
 }

@@ -39,9 +39,9 @@ func TestFrameShowsWhatWasFound(t *testing.T) {
 		{"left of a box that fails", 20*enlarged - 1, 40 * enlarged, failed}, {"below it", 40 * enlarged, 50 * enlarged, failed}, {"in it", 40 * enlarged, 40 * enlarged, grey},
 		{"its text's ground", 20*enlarged - 3, 30*enlarged - 4, failed},
 		{"right of one to look at", 110 * enlarged, 50 * enlarged, reviewed},
-		{"in its mask", 100*enlarged + 1, 50*enlarged + 1, mixed(grey, reviewed, 0.4)}, {"beside its mask", 99 * enlarged, 50 * enlarged, grey},
+		{"in its mask", 100*enlarged + 1, 50*enlarged + 1, blend(grey, reviewed, 0.4)}, {"beside its mask", 99 * enlarged, 50 * enlarged, grey},
 		{"at one that is not called", 130 * enlarged, 15 * enlarged, kept}, {"its line is thin", 130*enlarged + 1, 15 * enlarged, grey},
-		{"where it is hot", 150 * enlarged, 5 * enlarged, mixed(grey, hot, 0.6)},
+		{"where it is hot", 150 * enlarged, 5 * enlarged, blend(grey, hot, 0.6)},
 	} {
 		if got := color.RGBAModel.Convert(picture.At(c.x, c.y)); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.what, got, c.want)

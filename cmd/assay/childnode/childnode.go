@@ -30,7 +30,7 @@ const (
 	readyTimeout = 15 * time.Minute
 	// drainTimeout is what docs/operations.md gives a node after SIGTERM.
 	drainTimeout = time.Minute
-	// reportInterval is how often the same reason for waiting is said.
+	// reportInterval is how often the same reason for waiting is reported.
 	reportInterval = 15 * time.Second
 )
 
@@ -42,8 +42,8 @@ type Node struct {
 	GRPC, HTTP string
 }
 
-// Start starts an assayd on free ports and waits until it judges; say is told what it waits for. settings are further
-// ones, key=value.
+// Start starts an assayd on free ports and waits until it judges; say receives progress messages. settings are extra
+// key=value pairs.
 func Start(ctx context.Context, program, dir string, say func(string), settings ...string) (*Node, error) {
 	n, err := Launch(program, dir, settings...)
 	if err != nil {
@@ -80,8 +80,7 @@ func Launch(program, dir string, settings ...string) (*Node, error) {
 	return n, nil
 }
 
-// start starts the program and waits for its end, both on one thread that lives as long: what the kernel takes for the
-// parent's end is that of the thread which started the child.
+// start runs the program from a locked thread, because Pdeathsig fires when the starting thread exits.
 func (n *Node) start() error {
 	started, cmd, done := make(chan error, 1), n.cmd, n.done
 	go func() {
@@ -97,7 +96,7 @@ func (n *Node) start() error {
 	return <-started
 }
 
-// Dial connects to the node, which runs on this machine and wants no credential.
+// Dial connects to the node, which runs on this machine and needs no credential.
 func (n *Node) Dial() (*grpc.ClientConn, error) {
 	return wire.Connect(n.GRPC, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20)))
 }
@@ -111,7 +110,7 @@ func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
 	defer conn.Close()
 	start := time.Now()
 	deadline := time.After(readyTimeout)
-	why, said := "it is starting", time.Time{}
+	why, reportedAt := "it is starting", time.Time{}
 	for {
 		reasons, waits, err := readiness(ctx, conn)
 		switch {
@@ -121,12 +120,12 @@ func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
 			return fmt.Errorf("the node cannot judge: %s", strings.Join(reasons, "; "))
 		case err == nil:
 			if now := strings.Join(reasons, "; "); now != why {
-				why, said = now, time.Time{}
+				why, reportedAt = now, time.Time{}
 			}
 		}
-		if time.Since(said) >= reportInterval {
+		if time.Since(reportedAt) >= reportInterval {
 			say(fmt.Sprintf("waiting for the node, %.0f s so far: %s", time.Since(start).Seconds(), why))
-			said = time.Now()
+			reportedAt = time.Now()
 		}
 		select {
 		case <-n.done:
@@ -140,7 +139,7 @@ func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
 	}
 }
 
-// readiness asks a node why it is not ready, and whether that will pass without anybody's help.
+// readiness asks a node why it is not ready, and whether that will resolve by itself.
 func readiness(ctx context.Context, conn *grpc.ClientConn) (reasons []string, waits bool, err error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
@@ -156,7 +155,7 @@ func readiness(ctx context.Context, conn *grpc.ClientConn) (reasons []string, wa
 	return status.GetReasons(), slices.ContainsFunc(list.GetRecipes(), (*assayv1.Recipe).GetLoading), nil
 }
 
-// Kill ends the node as a pulled plug does.
+// Kill sends SIGKILL and waits for the node to exit.
 func (n *Node) Kill() {
 	_ = n.cmd.Process.Kill()
 	<-n.done

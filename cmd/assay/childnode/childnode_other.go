@@ -4,5 +4,5 @@ package childnode
 
 import "syscall"
 
-// endWithParent does nothing: only Linux tells a child of its parent's end.
+// endWithParent does nothing: only Linux signals a child when its parent exits.
 func endWithParent(*syscall.SysProcAttr) {}

@@ -31,7 +31,7 @@ type App struct {
 	Out  io.Writer
 	// Width is the terminal's, in characters; 0: no limit.
 	Width int
-	// Program is how the user may call this one, for commands to be typed.
+	// Program is this program's path, for suggested commands.
 	Program string
 	// Version is the program's, which a camera stream reports to the node.
 	Version string
@@ -42,7 +42,7 @@ type CheckError struct{ Reason string }
 
 func (n *CheckError) Error() string { return n.Reason }
 
-// Args wants between least and most arguments; what says which.
+// Args requires least to most arguments; what describes them.
 func Args(least, most int, what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
@@ -66,7 +66,7 @@ func (a *App) Explain(doing string, err error) error {
 		return fmt.Errorf("%s: no node answers at %s: start one with 'assayd', or name another with --addr (its gRPC port, not that of its page); a node on a network takes --addr unix:DATA_DIR/control.sock on its own machine, and --as FILE elsewhere (%s)", doing, a.Addr, status.Convert(err).Message())
 	}
 	if s, ok := status.FromError(err); ok {
-		if strings.HasPrefix(s.Message(), doing+" ") { // the node says so too
+		if strings.HasPrefix(s.Message(), doing+" ") { // the message already has the prefix
 			return errors.New(s.Message())
 		}
 		return fmt.Errorf("%s: %s", doing, s.Message())
@@ -106,7 +106,7 @@ func Progress(total int, what string) *progressbar.ProgressBar {
 		progressbar.OptionClearOnFinish(), progressbar.OptionFullWidth())
 }
 
-// Self is how the user may call this program.
+// Self returns this program's path, relative if it is below the working directory.
 func Self() string {
 	program, err := os.Executable()
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 // connectWait is how long a command waits for a node that takes its frames.
 const connectWait = 10 * time.Second
 
-// CameraFlags say who the command line is when it acts as a camera.
+// CameraFlags identify the command when it acts as a camera.
 type CameraFlags struct {
 	Nodes                 []string
 	Line, Station, Camera string
@@ -36,13 +36,13 @@ type CameraFlags struct {
 
 // Register adds the flags to f; station is the default of --station.
 func (c *CameraFlags) Register(f *pflag.FlagSet, station string) {
-	f.StringSliceVar(&c.Nodes, "node", nil, "addresses of nodes in the order to try, home first (default: --addr)")
+	f.StringSliceVar(&c.Nodes, "node", nil, "node addresses in failover order (default: --addr)")
 	f.StringVar(&c.Line, "line", "line-1", "line")
 	f.StringVar(&c.Station, "station", station, "station")
 	f.StringVar(&c.Camera, "camera", "cam-1", "camera")
-	f.StringVarP(&c.Recipe, "recipe", "r", "", "recipe of frames that name none (default: the one of the station's job order, see 'assay job')")
+	f.StringVarP(&c.Recipe, "recipe", "r", "", "recipe for frames that name none (default: from the station's job order, see 'assay job')")
 	f.DurationVar(&c.Budget, "budget", 0, "time from sending to verdict (0: the recipe's)")
-	f.BoolVarP(&c.verbose, "verbose", "v", false, "log connections and repeats to standard error")
+	f.BoolVarP(&c.verbose, "verbose", "v", false, "log connections and retries to standard error")
 }
 
 // Log writes to standard error from a level on, and with --verbose everything.
@@ -133,8 +133,7 @@ func (a *App) notReady(ctx context.Context, addrs []string, recipe string) error
 	return why
 }
 
-// NeedRecipe is the error of frames without a recipe: nobody could judge them, and each would be a gap in the record.
-// It names the recipes that there are.
+// NeedRecipe returns the usage error for frames without a recipe. It lists the available recipes.
 func (a *App) NeedRecipe(ctx context.Context, flags CameraFlags) error {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
@@ -149,13 +148,13 @@ func (a *App) NeedRecipe(ctx context.Context, flags CameraFlags) error {
 	defer conn.Close()
 	resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
 	if err != nil {
-		return fmt.Errorf("%w: name the recipe of the pictures with --recipe (no node at %s says which there are)", usage.Err, addr)
+		return fmt.Errorf("%w: name the recipe of the images with --recipe (cannot list the recipes at %s)", usage.Err, addr)
 	}
 	var names []string
 	for _, r := range resp.GetRecipes() {
 		names = append(names, r.GetRef().GetName())
 	}
-	return fmt.Errorf("%w: name the recipe of the pictures with --recipe; the node at %s has: %s", usage.Err, addr, Dash(strings.Join(names, ", ")))
+	return fmt.Errorf("%w: name the recipe of the images with --recipe; the node at %s has: %s", usage.Err, addr, Dash(strings.Join(names, ", ")))
 }
 
 // HasJobOrder reports whether the job order of the camera's station names a recipe.
@@ -164,14 +163,14 @@ func (a *App) HasJobOrder(ctx context.Context, flags CameraFlags) bool {
 	defer cancel()
 	conn, err := a.at(append(slices.Clone(flags.Nodes), a.Addr)[0]).Dial()
 	if err != nil {
-		return false // needRecipe says more
+		return false // NeedRecipe reports the error
 	}
 	defer conn.Close()
 	resp, err := assayv1.NewJobServiceClient(conn).GetJob(ctx, &assayv1.GetJobRequest{Line: flags.Line, Station: flags.Station})
 	return err == nil && resp.GetJob().GetRecipe() != ""
 }
 
-// CloseStream ends a stream, waiting at most so long for what is not recorded yet.
+// CloseStream ends a stream, waiting up to wait for unrecorded frames.
 func CloseStream(ctx context.Context, s *camera.Stream, wait time.Duration) error {
 	// an interrupt ends the sending, not the recording
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)

@@ -17,15 +17,15 @@ import (
 // DefaultAddr is the gRPC address of a node with default settings.
 const DefaultAddr = "127.0.0.1:7070"
 
-// target is the node that a command calls, and as whom.
+// target is a node's address and the credential for it.
 type target struct {
 	Addr    string   // host:port, or unix:PATH
 	others  []string // more addresses of the same node
 	Options []grpc.DialOption
 }
 
-// ChooseNode decides which node is called: the one of --addr, of a credential, the one whose control.sock this user may
-// open, or one on this machine.
+// ChooseNode selects the node to call: --addr, else the credential's address, else an accessible control.sock, else
+// DefaultAddr.
 func (a *App) ChooseNode(cmd *cobra.Command, credential string) error {
 	named := cmd.Flags().Changed("addr")
 	if credential = cmp.Or(credential, os.Getenv("ASSAY_CREDENTIAL")); credential != "" {
@@ -54,20 +54,20 @@ func controlSocket() (path string, ok bool) {
 	path = filepath.Join(cmp.Or(os.Getenv("ASSAYD_NODE__DATA_DIR"), "assay-data"), "control.sock")
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "unix", path)
 	if err != nil {
-		return "", false // a node that is gone leaves it behind, and that of another user cannot be opened
+		return "", false // a stale socket, or another user's
 	}
 	_ = conn.Close()
 	return path, true
 }
 
-// at is the same caller before another address.
+// at returns a copy of the app that calls another address.
 func (a *App) at(addr string) *App {
 	other := *a
 	other.target = target{Addr: addr, Options: a.Options}
 	return &other
 }
 
-// UseLocalNode makes a node that this command started the one that it calls. It wants no credential.
+// UseLocalNode targets a node that this command started, without a credential.
 func (a *App) UseLocalNode(addr string) { a.target = target{Addr: addr} }
 
 // Dial connects to the node for the calls of MES and command line.

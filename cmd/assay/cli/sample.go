@@ -10,8 +10,7 @@ import (
 // between the true p98.96 and p99.04, 19 times of 20.
 const maxSample = 1 << 18
 
-// sample keeps times of a run of any length for its quantiles: all of them as long as there is room, then each that
-// ever came with the same chance (Vitter's algorithm R). The longest is always exact.
+// sample is a reservoir sample of latencies (Vitter's algorithm R). The maximum is always exact.
 type sample struct {
 	kept []time.Duration
 	seen int64

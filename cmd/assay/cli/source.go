@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/cmd/usage"
 )
 
-// SourceFlags say where the pictures come from.
+// SourceFlags say where the images come from.
 type SourceFlags struct {
 	Watch, video string
 	Boards       int
@@ -28,21 +28,21 @@ type SourceFlags struct {
 	levels       string
 	Labels       camera.Labels
 
-	Folder *camera.Folder // that was opened last; nil where the pictures come from elsewhere
+	Folder *camera.Folder // that was opened last; nil where the images come from elsewhere
 }
 
 // RegisterSourceFlags adds all source flags to cmd.
 func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 	f := cmd.Flags()
-	f.StringVar(&src.Watch, "watch", "", "folder that another program writes pictures into; runs until interrupted")
-	f.StringVar(&src.video, "video", "", "film whose frames are sent")
+	f.StringVar(&src.Watch, "watch", "", "watch this folder for new images until interrupted")
+	f.StringVar(&src.video, "video", "", "video file whose frames are sent")
 	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send")
-	f.Float64Var(&src.Rate, "rate", 0, "frames a second (0: as fast as the node answers)")
-	f.IntVar(&src.Loop, "loop", 1, "times to send the pictures (0: for ever)")
-	f.StringVar(&src.CSV, "csv", "", "table of the frames (default: frames.csv in the folder, if there is one; none with --watch)")
-	f.StringVar(&src.levels, "levels", "", "sample values of black and white for pictures of more than 8 bits, such as 0:4095 for a camera of 12 bits")
-	f.BoolVar(&src.recursive, "recursive", false, "take pictures of sub-folders too")
-	f.BoolVar(&src.noSerial, "no-serial", false, "do not take a file's name for the part's serial")
+	f.Float64Var(&src.Rate, "rate", 0, "frames per second (0: as fast as the node answers)")
+	f.IntVar(&src.Loop, "loop", 1, "times to send the images (0: for ever)")
+	f.StringVar(&src.CSV, "csv", "", "CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)")
+	f.StringVar(&src.levels, "levels", "", "black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")
+	f.BoolVar(&src.recursive, "recursive", false, "include subfolders")
+	f.BoolVar(&src.noSerial, "no-serial", false, "do not use the file name as the part's serial")
 	for _, l := range []struct {
 		field      *string
 		name, help string
@@ -63,7 +63,7 @@ func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, erro
 		}
 	}
 	if named != 1 {
-		return nil, fmt.Errorf("%w: name one source: a folder of pictures, picture files, --watch DIR, --video FILE or --boards N", usage.Err)
+		return nil, fmt.Errorf("%w: name one source: a folder of images, image files, --watch DIR, --video FILE or --boards N", usage.Err)
 	}
 	var levels formats.Levels
 	if f.levels != "" {
@@ -111,7 +111,7 @@ func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, erro
 	return camera.NewLabelled(src, f.Labels)
 }
 
-// Unnamed says whether a picture may come without a recipe of its own.
+// Unnamed says whether an image may come without a recipe of its own.
 func (f *SourceFlags) Unnamed() bool { return f.Folder == nil || f.Folder.Unnamed() }
 
 // Stamped marks the shots of a source before they are sent.

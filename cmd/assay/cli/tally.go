@@ -35,7 +35,7 @@ type Tally struct {
 	files     map[string][]string // the first of their files, where the fault is the file's
 }
 
-// maxReasons bounds the reasons that a tally tells apart: texts that name a measured value differ from frame to frame.
+// maxReasons bounds the reasons that a tally tracks: texts that name a measured value differ from frame to frame.
 const maxReasons = 256
 
 // NewTally starts the clock of a run.
@@ -54,7 +54,7 @@ func (t *Tally) Add(o camera.Outcome) {
 		}
 	} else {
 		why := VerdictSummary(false, nil, string(o.Reason), OutcomeDetail(o))
-		t.because(why)
+		t.countUnjudged(why)
 		if bad := (*camera.BadShot)(nil); errors.As(o.Err, &bad) && len(t.files[why]) < maxNamed {
 			t.files[why] = append(t.files[why], filepath.Base(bad.Place))
 		}
@@ -72,8 +72,8 @@ func (t *Tally) Add(o camera.Outcome) {
 	}
 }
 
-// because counts a frame that no model judged. Where there are too many reasons the rarest are forgotten.
-func (t *Tally) because(why string) {
+// countUnjudged counts a frame that no model judged. Where there are too many reasons the rarest are forgotten.
+func (t *Tally) countUnjudged(why string) {
 	if _, known := t.unjudged[why]; !known && len(t.unjudged) == maxReasons {
 		rarest := slices.Min(slices.Collect(maps.Values(t.unjudged)))
 		maps.DeleteFunc(t.unjudged, func(_ string, n int) bool { return n == rarest })
@@ -152,7 +152,7 @@ func OutcomeDetail(o camera.Outcome) string {
 	var bad *camera.BadShot
 	switch {
 	case errors.As(o.Err, &bad):
-		return bad.Err.Error() // the picture is named beside it
+		return bad.Err.Error() // the image is named beside it
 	case o.Err != nil:
 		return o.Err.Error()
 	case o.FellBack && (o.Answer == nil || o.Answer.Judgement.Source == inspection.SourceModel):
@@ -183,7 +183,7 @@ func (a *App) PrintUnjudged(sum *Tally) {
 // maxNamed is how many names stand for a group.
 const maxNamed = 5
 
-// Few names the first of so many things.
+// Few lists the first few names out of a total.
 func Few(names []string, of int) string {
 	names = names[:min(len(names), maxNamed)]
 	text := Plain(strings.Join(names, ", "))

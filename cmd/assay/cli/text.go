@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// LastColumn is the least room of a table's last column, in characters.
+// LastColumn is the minimum width of a table's last column, in characters.
 const LastColumn = 16
 
 // TerminalWidth returns the columns of the terminal that f is, else those that COLUMNS names, else 0: no limit.
@@ -31,8 +31,7 @@ func TerminalWidth(f *os.File) int {
 	return 0
 }
 
-// Plain quotes what holds anything but characters that can be seen and spaces of any script: names come from files and
-// cameras, and a terminal obeys control characters.
+// Plain quotes text with non-printable characters. Names come from files and cameras, and may contain terminal escapes.
 func Plain(s string) string {
 	for _, r := range s {
 		if r == utf8.RuneError || !strconv.IsGraphic(r) {
@@ -61,37 +60,37 @@ type Column struct {
 	Drop  int // on a terminal that is too narrow the column with the highest number goes first; 0 stays
 }
 
-// Grid prints aligned rows that fit the terminal. The last column takes the room that is left.
+// Grid prints aligned rows that fit the terminal. The last column takes the remaining width.
 type Grid struct {
 	out    io.Writer
 	cols   []Column
-	gone   []bool
+	hidden []bool
 	narrow bool // cells are shortened to their column
 }
 
 // NewGrid lays out columns of fixed widths, for rows that are printed as they come.
 func (a *App) NewGrid(cols ...Column) *Grid {
-	g := &Grid{out: a.Out, cols: cols, gone: make([]bool, len(cols)), narrow: a.Width > 0}
+	g := &Grid{out: a.Out, cols: cols, hidden: make([]bool, len(cols)), narrow: a.Width > 0}
 	last := len(cols) - 1
 	if !g.narrow {
 		return g
 	}
 	for {
-		room, victim := a.Width, -1
+		remaining, victim := a.Width, -1
 		for i, c := range cols[:last] {
-			if g.gone[i] {
+			if g.hidden[i] {
 				continue
 			}
-			room -= c.Width + 2
+			remaining -= c.Width + 2
 			if c.Drop > 0 && (victim < 0 || c.Drop > cols[victim].Drop) {
 				victim = i
 			}
 		}
-		if room >= min(LastColumn, max(cols[last].Width, 1)) || victim < 0 {
-			cols[last].Width = max(room, 1)
+		if remaining >= min(LastColumn, max(cols[last].Width, 1)) || victim < 0 {
+			cols[last].Width = max(remaining, 1)
 			return g
 		}
-		g.gone[victim] = true
+		g.hidden[victim] = true
 	}
 }
 
@@ -131,7 +130,7 @@ func (g *Grid) Header() error {
 func (g *Grid) Row(cells ...string) error {
 	var b strings.Builder
 	for i, c := range g.cols {
-		if g.gone[i] {
+		if g.hidden[i] {
 			continue
 		}
 		cell := Plain(cells[i])

@@ -57,7 +57,7 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	a.UseLocalNode(nodes[0].GRPC)
 	fmt.Fprintf(a.Out, "%d nodes are up and share one PostgreSQL. One camera triggers %d boards at once, %d in all; each node has one thread.\n\n", clusterNodes, boardsAtOnce, d.boards)
 	var frames []inspection.FrameKey
-	yeses, err := a.besideOtherStations(ctx, nodes[1:], func(ctx context.Context) (err error) {
+	latencies, err := a.besideOtherStations(ctx, nodes[1:], func(ctx context.Context) (err error) {
 		frames, err = a.demoTriggers(ctx, source, nodes)
 		return err
 	})
@@ -71,10 +71,10 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	if err := a.printClusterSum(sum, nodes); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n", len(yeses), cli.Milliseconds(slices.Max(yeses)))
+	fmt.Fprintf(a.Out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n", len(latencies), cli.Milliseconds(slices.Max(latencies)))
 	if d.stay != 0 {
 		a.next("Where to look next, while the nodes are up:", hints{
-			{cli.Self() + " --addr " + nodes[1].GRPC + " cluster", "the nodes, and what each has to do"},
+			{cli.Self() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
 			{cli.Self() + " --addr " + nodes[1].GRPC + " results", "the results of all nodes; 'results ID' names who recorded and who judged"},
 		})
 		wait(ctx, d.stay)
@@ -82,7 +82,7 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	return sum.verdict()
 }
 
-// shareFrames changes the demo's recipe so that any node may judge: one that refuses repeated pictures keeps its frames
+// shareFrames changes the demo's recipe so that any node may judge: one that refuses repeated images keeps its frames
 // at the camera's node.
 func shareFrames(recipe string) error {
 	text, err := os.ReadFile(recipe)
@@ -148,7 +148,7 @@ func waitJoined(ctx context.Context, n *childnode.Node) error {
 	})
 }
 
-// retry asks again until something is so.
+// retry polls until a condition holds.
 func retry(ctx context.Context, what string, is func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, frameTimeout)
 	defer cancel()
@@ -161,7 +161,7 @@ func retry(ctx context.Context, what string, is func(context.Context) (bool, err
 		}
 		select {
 		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("waited in vain until %s: %w", what, ctx.Err()), err)
+			return errors.Join(fmt.Errorf("timed out waiting until %s: %w", what, ctx.Err()), err)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -263,8 +263,8 @@ func (nodes childNodes) holder(ctx context.Context) (int, error) {
 	return 0, errors.New("no node has the camera's stream")
 }
 
-// settled waits until the node that was killed is back and each frame is listed once, and sums up. What is not so after
-// a while is told as it is.
+// settled waits until the node that was killed is back and each frame is listed once, and sums up. On timeout it
+// returns the last state.
 func (nodes childNodes) settled(ctx context.Context, frames []inspection.FrameKey) (sum clusterSum, err error) {
 	for _, n := range nodes {
 		if err := waitJoined(ctx, n); err != nil {
@@ -322,7 +322,7 @@ func listResults(ctx context.Context, n *childnode.Node, session string) (all []
 	}
 }
 
-// clusterSum is what became of the frames of one camera.
+// clusterSum summarises the results of one camera's frames.
 type clusterSum struct {
 	listed         map[inspection.FrameKey]int // how often
 	took, judged   map[string]int              // frames, by node
@@ -362,7 +362,7 @@ func (s *clusterSum) finish(frames []inspection.FrameKey) {
 	}
 }
 
-// verdict says whether all is well, or what is not.
+// verdict returns an error if a check failed.
 func (s *clusterSum) verdict() error {
 	judged := 0
 	for _, n := range s.judged {

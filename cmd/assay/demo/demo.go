@@ -32,14 +32,13 @@ import (
 )
 
 const (
-	// demoBudget is the recipe's, which a user may go on with: the time from a board's sending to its verdict.
+	// demoBudget is the latency budget in the demo's recipe.
 	demoBudget = 2 * time.Second
-	// frameTimeout is the boards' own: the demo shows what the model finds, also on a machine that is slow or busy.
+	// frameTimeout overrides that budget for each board, so that the demo also works on a slow machine.
 	frameTimeout = 5 * time.Minute
 )
 
-// demoFound is the share of planted defects that must be found for the demo to end well. A model that never finds
-// anything finds none of them.
+// demoFound is the share of planted defects that must be found for the demo to succeed.
 const demoFound = 0.8
 
 // demoIoU is the overlap above which a defect counts as found, as for the real data that the model was trained on.
@@ -71,12 +70,13 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 	var teach, cluster, mes, faulty bool
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Start a node, send it rendered boards, and show their verdicts beside the truth",
-		Long: "Start a node (assayd beside this program) with its defaults and the shipped model, send it rendered boards with known\n" +
-			"defects, and show each verdict and how much of the truth was found. Then say where to look next, and keep the node\n" +
-			"up until Ctrl-C, or for --stay seconds (DEMO_SECONDS); where there is no terminal it ends at once. On a slow or busy\n" +
-			"machine it takes longer, no more: each board may take five minutes.\n\n" +
-			"Exit status: 0 all frames judged and at least 80 % of the defects found, 3 not so, 1 an error.",
+		Short: "Start a node, inspect rendered boards, and compare with the ground truth",
+		Long: "Start a node (assayd beside this program) with the built-in model, send it rendered boards with\n" +
+			"known defects, and compare each verdict with the ground truth. The node then runs until Ctrl-C, or\n" +
+			"for --stay seconds (DEMO_SECONDS). Without a terminal it stops at once. A slow machine does not fail\n" +
+			"the demo: each board may take five minutes.\n\n" +
+			"Exit status: 0 all frames were judged and at least 80 % of the defects found, 1 an error, 3\n" +
+			"otherwise.",
 		Example: "  assay demo --stay 600\n  assay demo --dir my-demo --boards 20",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -108,10 +108,10 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 			return a.demo(cmd.Context(), demoRun{dir: dir, boards: boards, stay: stay, faulty: faulty}, run)
 		},
 	}
-	cmd.Flags().BoolVar(&teach, "teach", false, "show what a model learns from 20 good pictures of another product, without any board")
+	cmd.Flags().BoolVar(&teach, "teach", false, "train and run a model from 20 good images of another product")
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
-	cmd.Flags().BoolVar(&mes, "mes", false, "show which parts an MES lets go and stops, and that it is told of each, also when it was away")
-	cmd.Flags().BoolVar(&faulty, "faulty", false, "play a line on which most boards have many defects or dust, to practise reviewing")
+	cmd.Flags().BoolVar(&mes, "mes", false, "show the MES interlock, and webhook delivery after a receiver outage")
+	cmd.Flags().BoolVar(&faulty, "faulty", false, "simulate a line on which most boards have many defects or dust, to practise reviewing")
 	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "faulty")
 	cmd.Flags().IntVar(&boards, "boards", 60, fmt.Sprintf("boards to send (with --cluster %d)", clusterBoards))
 	cmd.Flags().Float64Var(&stay, "stay", -1, "seconds to keep the node up afterwards (default: until Ctrl-C on a terminal, else 0)")
@@ -119,7 +119,7 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 	return cmd
 }
 
-// demoRun is what was asked of a demo.
+// demoRun holds a demo's options.
 type demoRun struct {
 	dir    string // for the nodes' recipes and data
 	kept   bool   // dir stays
@@ -128,8 +128,8 @@ type demoRun struct {
 	stay   float64 // seconds to keep the nodes up afterwards; negative: until Ctrl-C
 }
 
-// cancelingWriter ends a demo when whoever read its output is gone. SIGPIPE does not tell: writing to a node that was
-// killed gives it too.
+// cancelingWriter cancels a demo when its output is closed. SIGPIPE is ambiguous: writing to a killed node raises it
+// too.
 type cancelingWriter struct {
 	io.Writer
 	gone context.CancelCauseFunc
@@ -139,7 +139,7 @@ type cancelingWriter struct {
 func (w cancelingWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	if err != nil {
-		w.gone(fmt.Errorf("nobody reads the output any more: %w", err))
+		w.gone(fmt.Errorf("the output is closed: %w", err))
 	}
 	return n, err
 }
@@ -197,15 +197,15 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 	return verdict
 }
 
-// reportWaiting tells what a node waits for.
+// reportWaiting prints what a node waits for.
 func reportWaiting(what string) { fmt.Fprintln(os.Stderr, "assay:", what) }
 
 func writeDemoRecipe(dir string, series *synthetic.Series) error {
 	return series.WriteRecipe(dir, "demo-board", demoBudget)
 }
 
-// demoStream streams the boards and returns, beside what went wrong, what is not well with the outcome.
-func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (notWellOrNil, err error) {
+// demoStream streams the boards. It returns a failed check separately from other errors.
+func (a *app) demoStream(ctx context.Context, source *synthetic.Source) (failedCheck, err error) {
 	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, func(c *camera.StreamConfig) {
 		// one for each core that judges and one on its way; more would only wait
 		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
@@ -286,8 +286,8 @@ func (g *demoScore) add(truth []synthetic.Defect, marks []synthetic.Mark, o came
 	g.boards++
 }
 
-// verdict prints the comparison and says what is not well with it, or with the run.
-func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (notWellOrNil, err error) {
+// verdict prints the comparison and returns any failed check.
+func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (failedCheck, err error) {
 	if g.boards == 0 {
 		return sum.Check(), nil
 	}
@@ -298,10 +298,10 @@ func (g *demoScore) verdict(out io.Writer, sum *cli.Tally) (notWellOrNil, err er
 	c := report.Total
 	fmt.Fprintf(out, "Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n", c.Right, c.Right+c.Missed, cli.Percent(c.Recall()), c.Wrong)
 	if g.harmless > 0 {
-		fmt.Fprintf(out, "%d of these false calls are dust and scratches, planted as harmless marks: a person has to wave them through.\n", g.harmless)
+		fmt.Fprintf(out, "%d of these false calls are dust and scratches, planted as harmless marks: an operator has to dismiss them.\n", g.harmless)
 	}
 	if g.unjudged > 0 {
-		fmt.Fprintf(out, "Nobody looked for %d more defects: they are on boards that were not judged.\n", g.unjudged)
+		fmt.Fprintf(out, "%d more defects are on boards that were not judged.\n", g.unjudged)
 	}
 	if c.Right+c.Missed > 0 && !(c.Recall() >= demoFound) {
 		return &cli.CheckError{Reason: fmt.Sprintf("only %s %% of the planted defects were found, want at least %.0f %%", cli.Percent(c.Recall()), 100*demoFound)}, nil
@@ -323,9 +323,9 @@ func (a *app) whereNext(n *childnode.Node, dir, recipe string) {
 	node := cli.Self() + " --addr " + n.GRPC
 	a.next("Where to look next, while the node is up:", hints{
 		{node + " results --verdict FAIL,REVIEW", "what was recorded; 'results ID' shows one with its evidence"},
-		{node + " status", "how the node is"},
+		{node + " status", "the node's health"},
 		{"curl http://" + n.HTTP + "/metrics", "its counters and timings"},
-		{filepath.Join(dir, "recipes", recipe+".yaml"), "the recipe: edit it, and a new revision comes into force"},
+		{filepath.Join(dir, "recipes", recipe+".yaml"), "the recipe: edit it, and a new revision takes effect"},
 	})
 	fmt.Fprintf(a.Out, "\nOpen this page in a browser, and decide with one key each which of the called defects are real:\n  http://%s/\n", n.HTTP)
 }
@@ -333,7 +333,7 @@ func (a *app) whereNext(n *childnode.Node, dir, recipe string) {
 // afterwards says what can be done once the node of a demo has ended. settings are those that it had beside its data
 // and recipes.
 func (a *app) afterwards(demo, dir string, kept bool, settings ...string) {
-	next := hints{{cli.Self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes to be looked at"}}
+	next := hints{{cli.Self() + " " + demo + " --stay 600", "the same, and the node stays up for ten minutes"}}
 	if kept {
 		node := filepath.Join(filepath.Dir(cli.Self()), "assayd")
 		if !strings.Contains(node, string(filepath.Separator)) {

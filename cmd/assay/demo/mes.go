@@ -26,7 +26,7 @@ import (
 // demoParts are the parts of the demo: what comes past the camera of each, and what the MES must learn of it.
 var demoParts = []struct {
 	serial  string
-	boards  []bool // a picture for each view, top then bottom; true: with defects
+	boards  []bool // an image for each view, top then bottom; true: with defects
 	refusal inspection.Refusal
 	verdict inspection.Verdict
 	story   string
@@ -34,10 +34,10 @@ var demoParts = []struct {
 	{"SN-1", []bool{false, false}, "", inspection.Pass, "both sides are good"},
 	{"SN-2", []bool{false, true}, inspection.RefusalVerdict, inspection.Fail, "its bottom has defects"},
 	{"SN-3", []bool{false}, inspection.RefusalIncomplete, inspection.Undetermined, "its bottom never comes"},
-	{"SN-4", nil, inspection.RefusalNotInspected, 0, "nobody sees it"},
+	{"SN-4", nil, inspection.RefusalNotInspected, 0, "it is never inspected"},
 }
 
-// demoMES lets an MES ask for parts and be told of them by a receiver that is away at first.
+// demoMES queries the interlock, and delivers webhooks to a receiver that starts late.
 func (a *app) demoMES(ctx context.Context, d demoRun) error {
 	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, d.boards))
 	if err != nil {
@@ -45,7 +45,7 @@ func (a *app) demoMES(ctx context.Context, d demoRun) error {
 	}
 	defer source.Close()
 	recipe := filepath.Join(d.dir, "recipes", "demo-board.yaml")
-	if err := errors.Join(writeDemoRecipe(filepath.Dir(recipe), source.Series()), askTwoViews(recipe)); err != nil {
+	if err := errors.Join(writeDemoRecipe(filepath.Dir(recipe), source.Series()), requireTwoViews(recipe)); err != nil {
 		return err
 	}
 	secret := make([]byte, 32)
@@ -68,26 +68,26 @@ func (a *app) demoMES(ctx context.Context, d demoRun) error {
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
-	fmt.Fprintf(a.Out, "A node is up at %s. It has to tell an MES of each part, and nobody listens there yet.\n", node.GRPC)
+	fmt.Fprintf(a.Out, "A node is up at %s. It notifies an MES of each part, but the receiver is still down.\n", node.GRPC)
 	if err := a.sendDemoParts(ctx, source); err != nil {
 		return err
 	}
-	if err := errors.Join(a.askDemoParts(ctx), a.deliverParts(ctx, at[0], secret)); err != nil {
+	if err := errors.Join(a.checkInterlock(ctx), a.deliverParts(ctx, at[0], secret)); err != nil {
 		return err
 	}
 	if d.stay != 0 {
 		a.next("Where to look next, while the node is up:", hints{
-			{cli.Self() + " --addr " + node.GRPC + " parts", "what became of each part"},
+			{cli.Self() + " --addr " + node.GRPC + " parts", "the result of each part"},
 			{"curl -fsS 'http://" + node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go", "a whole interlock"},
-			{cli.Self() + " --addr " + node.GRPC + " deliveries", "who is told of parts"},
+			{cli.Self() + " --addr " + node.GRPC + " deliveries", "the webhooks and their backlog"},
 		})
 		wait(ctx, d.stay)
 	}
 	return nil
 }
 
-// askTwoViews changes the demo's recipe so that a part has two sides.
-func askTwoViews(recipe string) error {
+// requireTwoViews changes the demo's recipe so that a part has two sides.
+func requireTwoViews(recipe string) error {
 	text, err := os.ReadFile(recipe)
 	if err != nil {
 		return fmt.Errorf("read the demo's recipe: %w", err)
@@ -99,7 +99,7 @@ func askTwoViews(recipe string) error {
 	return os.WriteFile(recipe, two, 0o600)
 }
 
-// sendDemoParts sends the pictures of all parts and waits until they are recorded.
+// sendDemoParts sends the images of all parts and waits until they are recorded.
 func (a *app) sendDemoParts(ctx context.Context, source *synthetic.Source) (err error) {
 	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, nil)
 	if err != nil {
@@ -141,8 +141,8 @@ func board(ctx context.Context, source *synthetic.Source, defects bool) (camera.
 	}
 }
 
-// askDemoParts asks whether each part may move on, and holds the answers against what must be so.
-func (a *app) askDemoParts(ctx context.Context) error {
+// checkInterlock checks the interlock's answer for each part.
+func (a *app) checkInterlock(ctx context.Context) error {
 	conn, err := a.Dial()
 	if err != nil {
 		return err
@@ -172,18 +172,18 @@ func (a *app) askDemoParts(ctx context.Context) error {
 	return nil
 }
 
-// deliverParts lets the receiver come up late, and waits until it has heard how each part ended.
+// deliverParts starts the receiver and waits until it has each part's final state.
 func (a *app) deliverParts(ctx context.Context, addr string, secret []byte) error {
 	var lc net.ListenConfig
 	lis, err := lc.Listen(ctx, "tcp", addr)
 	if err != nil {
 		return fmt.Errorf("start the receiver: %w", err)
 	}
-	fmt.Fprintln(a.Out, "\nThe receiver is up now. It hears of:")
+	fmt.Fprintln(a.Out, "\nThe receiver is up now. It receives:")
 	var mu sync.Mutex
 	last, all := map[string]inspection.Verdict{}, make(chan struct{})
 	var once sync.Once
-	told := func() bool {
+	allDelivered := func() bool {
 		for _, p := range demoParts {
 			if v, ok := last[p.serial]; ok != (p.boards != nil) || v != p.verdict {
 				return false
@@ -199,7 +199,7 @@ func (a *app) deliverParts(ctx context.Context, addr string, secret []byte) erro
 			mu.Lock()
 			defer mu.Unlock()
 			last[p.GetSerial()] = proto.ToVerdict(p.GetVerdict())
-			if told() {
+			if allDelivered() {
 				once.Do(func() { close(all) })
 			}
 			fmt.Fprint(a.Out, "  ")
@@ -212,10 +212,10 @@ func (a *app) deliverParts(ctx context.Context, addr string, secret []byte) erro
 	case <-all:
 		mu.Lock()
 		defer mu.Unlock()
-		fmt.Fprintln(a.Out, "\nAll is as it must be: one part moved on, three were stopped, and the MES heard of each part that was seen.")
+		fmt.Fprintln(a.Out, "\nAs expected: one part moved on, three were stopped, and the MES was notified of each inspected part.")
 		return nil
 	case <-time.After(frameTimeout):
-		return fmt.Errorf("after %v the receiver has not heard how each part ended", frameTimeout)
+		return fmt.Errorf("after %v the receiver still lacks the final state of some parts", frameTimeout)
 	case err := <-ended:
 		return errors.Join(errors.New("the receiver ended"), err)
 	case <-ctx.Done():

@@ -26,17 +26,17 @@ const (
 // otherStation has its camera at a node that is not killed. It measures good boards, and asks for the last one all the
 // time.
 type otherStation struct {
-	name   string
-	source *synthetic.Source
-	stream *camera.Stream
-	parts  assayv1.PartServiceClient
-	serial atomic.Pointer[string]
-	yeses  []time.Duration // each from the first question until the yes
+	name      string
+	source    *synthetic.Source
+	stream    *camera.Stream
+	parts     assayv1.PartServiceClient
+	serial    atomic.Pointer[string]
+	latencies []time.Duration // each from the first question until the yes
 }
 
 // besideOtherStations calls run while a station works at each of the nodes, and returns how long each of their yeses
 // took.
-func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run func(context.Context) error) (yeses []time.Duration, err error) {
+func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run func(context.Context) error) (latencies []time.Duration, err error) {
 	if len(nodes) == 0 {
 		return nil, run(ctx)
 	}
@@ -69,10 +69,10 @@ func (a *app) besideOtherStations(ctx context.Context, nodes childNodes, run fun
 	var asked, measured error
 	work.Go(func() { asked = repeatUntil(ctx, done, askEvery, s.ask) })
 	work.Go(func() { measured = repeatUntil(ctx, done, measureEvery, s.measure) })
-	yeses, err = a.besideOtherStations(ctx, nodes[1:], run)
+	latencies, err = a.besideOtherStations(ctx, nodes[1:], run)
 	close(done)
 	work.Wait()
-	return append(yeses, s.yeses...), cmp.Or(err, asked, measured)
+	return append(latencies, s.latencies...), cmp.Or(err, asked, measured)
 }
 
 func repeatUntil(ctx context.Context, done <-chan struct{}, pause time.Duration, do func(context.Context) error) error {
@@ -124,7 +124,7 @@ func (s *otherStation) ask(ctx context.Context) error {
 		}
 		return resp.GetYes(), err
 	})
-	s.yeses = append(s.yeses, time.Since(began))
+	s.latencies = append(s.latencies, time.Since(began))
 	return err
 }
 

@@ -54,10 +54,10 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 		return err
 	}
 	models, recipes := filepath.Join(dir, "models"), filepath.Join(dir, "recipes")
-	lesson := exec.CommandContext(ctx, program, "teach", "--name", "cover", "--models", models, "--recipes", recipes, good)
-	lesson.Stdout, lesson.Stderr = os.Stdout, os.Stderr
+	train := exec.CommandContext(ctx, program, "teach", "--name", "cover", "--models", models, "--recipes", recipes, good)
+	train.Stdout, train.Stderr = os.Stdout, os.Stderr
 	fmt.Fprintf(a.Out, "$ assayd teach --name cover good-covers/\n")
-	if err := lesson.Run(); err != nil {
+	if err := train.Run(); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
 	node, err := childnode.Start(ctx, program, dir, reportWaiting, "models.dir="+models)
@@ -73,7 +73,7 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 		return err
 	}
 	if d.kept {
-		fmt.Fprintf(a.Out, "What was called lies in %s, drawn on each cover.\n", called)
+		fmt.Fprintf(a.Out, "The annotated images of called covers are in %s.\n", called)
 	}
 	if d.stay == 0 {
 		a.afterwards("demo --teach", dir, d.kept, "models.dir="+models)
@@ -93,13 +93,13 @@ func drawCovers(dir string, first int, d parts.Defect, n int) error {
 		return fmt.Errorf("draw covers: %w", err)
 	}
 	for i := range n {
-		picture, err := parts.Draw(first+i, d)
+		img, err := parts.Draw(first+i, d)
 		if err != nil {
 			return err
 		}
 		f, err := os.Create(filepath.Join(dir, coverName(first+i)+".png"))
 		if err == nil {
-			err = png.Encode(f, picture)
+			err = png.Encode(f, img)
 		}
 		if err == nil {
 			err = f.Close()
@@ -111,9 +111,9 @@ func drawCovers(dir string, first int, d parts.Defect, n int) error {
 	return nil
 }
 
-// streamCovers shows the verdict on each cover beside the truth, and draws the called ones into the folder drawn. It is
-// not well where a defective one passed or most good ones did not.
-func (a *app) streamCovers(ctx context.Context, dir, drawn string, truth map[string]parts.Defect) (notWellOrNil, err error) {
+// streamCovers shows the verdict on each cover beside the truth, and draws the called ones into the folder drawn. The
+// check fails if a defective one passed or most good ones did not.
+func (a *app) streamCovers(ctx context.Context, dir, drawn string, truth map[string]parts.Defect) (failedCheck, err error) {
 	source, err := camera.NewFolder(camera.FolderConfig{Dir: dir})
 	if err != nil {
 		return nil, err

@@ -4,25 +4,25 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/assay-vision/assay/cmd/assay/picture"
+	"github.com/assay-vision/assay/cmd/assay/imagefile"
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Scored is what was said of one picture.
+// Scored is the model's output for one image.
 type Scored struct {
 	Image   int     // index of Set.Images
-	Score   float64 // the picture's: the higher, the less normal
+	Score   float64 // the image's: the higher, the less normal
 	Called  bool    // the recipe did not let it pass
 	Heatmap *inspection.Heatmap
 }
 
-// KindReport is how well one kind is told from the normal.
+// KindReport measures how well one defect type is separated from normal images.
 type KindReport struct {
-	Kind     string
-	Pictures int
-	Called   int
-	Image    ROC // of the pictures' scores
-	// Of the pixels of this kind's and the normal pictures; Area is NaN without heatmaps or masks.
+	Kind   string
+	Images int
+	Called int
+	Image  ROC // of the images' scores
+	// Of the pixels of this kind's and the normal images; Area is NaN without heatmaps or masks.
 	Pixel      ROC
 	PixelError float64 // the exact area lies within this of Pixel.Area
 	AUPRO      float64
@@ -34,22 +34,22 @@ type AnomalyReport struct {
 	Kinds  []KindReport // those that are not normal, in the set's order
 	All    KindReport   // all of them together
 	Normal KindReport   // counts alone
-	Counts              // of pictures, at the recipe's own thresholds
-	// MapWidth and MapHeight are the largest heatmap's, Levels how many steps of score between Low and High the pixels'
-	// figures tell apart. All are 0 without pixel figures.
+	Counts              // of images, at the recipe's own thresholds
+	// MapWidth and MapHeight are the largest heatmap's, Levels the number of histogram bins between Low and High. All
+	// are 0 without pixel figures.
 	MapWidth, MapHeight int
 	Levels              int
 	Low, High           float64
 	NoPixels            string // why there are no pixel figures; empty: there are
-	Unjudged            int    // pictures of which nothing was said: they are in no figure
+	Unjudged            int    // images without a judgement; excluded from all metrics
 }
 
-// EvaluateAnomaly measures how well pictures' scores and heatmaps tell what is not normal from what is. found has an
-// entry for each picture of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a
+// EvaluateAnomaly measures how well images' scores and heatmaps separate anomalous from normal. found has an entry
+// for each image of the set that was judged; tick is called after each heatmap. Pixel figures need masks, and a
 // heatmap of every one.
 func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error) {
 	if len(found) == 0 {
-		return AnomalyReport{}, fmt.Errorf("none of %d pictures was judged by the model: there is nothing to measure", len(set.Images))
+		return AnomalyReport{}, fmt.Errorf("none of %d images was judged by the model: there is nothing to measure", len(set.Images))
 	}
 	r := AnomalyReport{Unjudged: len(set.Images) - len(found), Normal: KindReport{Kind: set.Normal}, All: KindReport{Pixel: ROC{Area: math.NaN()}, AUPRO: math.NaN()}}
 	scores, kinds := map[string][]float64{}, map[string]*KindReport{set.Normal: &r.Normal}
@@ -66,7 +66,7 @@ func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error
 		}
 		scores[kind] = append(scores[kind], f.Score)
 		k := kinds[kind]
-		k.Pictures++
+		k.Images++
 		if f.Called {
 			k.Called++
 		}
@@ -77,10 +77,10 @@ func EvaluateAnomaly(set Set, found []Scored, tick func()) (AnomalyReport, error
 	for i := range r.Kinds {
 		k := &r.Kinds[i]
 		k.Image = NewROC(scores[set.Normal], scores[k.Kind])
-		r.All.Pictures, r.All.Called = r.All.Pictures+k.Pictures, r.All.Called+k.Called
+		r.All.Images, r.All.Called = r.All.Images+k.Images, r.All.Called+k.Called
 	}
 	r.All.Image = NewROC(scores[set.Normal], anomalous)
-	r.Counts = Counts{Right: r.All.Called, Wrong: r.Normal.Called, Missed: r.All.Pictures - r.All.Called}
+	r.Counts = Counts{Right: r.All.Called, Wrong: r.Normal.Called, Missed: r.All.Images - r.All.Called}
 	if r.NoPixels = noPixels(set, found); r.NoPixels != "" {
 		return r, nil
 	}
@@ -106,7 +106,7 @@ func noPixels(set Set, found []Scored) string {
 	return ""
 }
 
-// pixels counts the pixels of every picture, and reads their figures off.
+// pixels counts the pixels of every image, and reads their figures off.
 func (r *AnomalyReport) pixels(set Set, found []Scored, tick func()) error {
 	r.Low, r.High = math.Inf(1), math.Inf(-1)
 	for _, f := range found {
@@ -145,9 +145,9 @@ func (k *KindReport) read(h *Histogram) {
 }
 
 func (r *AnomalyReport) count(into *Histogram, set Set, im Image, heat inspection.Heatmap) error {
-	size, err := picture.Size(set.Path(im.File))
+	size, err := imagefile.Size(set.Path(im.File))
 	if err != nil {
-		return fmt.Errorf("picture of the set: %w", err)
+		return fmt.Errorf("image of the set: %w", err)
 	}
 	m, err := DecodeHeatmap(heat)
 	if err != nil {

@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// Confusion counts pictures by their true and their predicted class.
+// Confusion counts images by their true and their predicted class.
 type Confusion struct {
 	Classes []string
-	// Counts[t][p] are the pictures of Classes[t] that were taken for Classes[p]; Counts[t][len(Classes)] those for
+	// Counts[t][p] are the images of Classes[t] that were taken for Classes[p]; Counts[t][len(Classes)] those for
 	// which nothing was predicted.
 	Counts [][]int
 }
@@ -19,18 +19,18 @@ type Confusion struct {
 // error.
 func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 	if len(truths) != len(predictions) {
-		return Confusion{}, fmt.Errorf("%d truths and %d predictions: give one for each picture", len(truths), len(predictions))
+		return Confusion{}, fmt.Errorf("%d truths and %d predictions: give one for each image", len(truths), len(predictions))
 	}
 	used := map[string]bool{}
 	for i := range truths {
 		for _, c := range [...]string{truths[i], predictions[i]} {
 			if c != "" && !slices.Contains(classes, c) {
-				return Confusion{}, fmt.Errorf("picture %d: class %q is none of %q", i, c, classes)
+				return Confusion{}, fmt.Errorf("image %d: class %q is none of %q", i, c, classes)
 			}
 			used[c] = true
 		}
 		if truths[i] == "" {
-			return Confusion{}, fmt.Errorf("picture %d has no true class", i)
+			return Confusion{}, fmt.Errorf("image %d has no true class", i)
 		}
 	}
 	var c Confusion
@@ -51,33 +51,33 @@ func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 	return c, nil
 }
 
-// Pictures is how many pictures a class has.
-func (c Confusion) Pictures(class int) int { return sum(c.Counts[class]) }
+// Images is how many images a class has.
+func (c Confusion) Images(class int) int { return sum(c.Counts[class]) }
 
-// Of are a class's outcomes: Wrong are pictures of others that were taken for it.
+// Of are a class's outcomes: Wrong are images of others that were taken for it.
 func (c Confusion) Of(class int) Counts {
 	taken := 0
 	for t := range c.Counts {
 		taken += c.Counts[t][class]
 	}
 	right := c.Counts[class][class]
-	return Counts{Right: right, Wrong: taken - right, Missed: c.Pictures(class) - right}
+	return Counts{Right: right, Wrong: taken - right, Missed: c.Images(class) - right}
 }
 
-// Accuracy is the share of pictures whose class was predicted, NaN without pictures.
+// Accuracy is the share of images whose class was predicted, NaN without images.
 func (c Confusion) Accuracy() float64 {
 	right, all := 0, 0
 	for i := range c.Classes {
-		right, all = right+c.Counts[i][i], all+c.Pictures(i)
+		right, all = right+c.Counts[i][i], all+c.Images(i)
 	}
 	return ratio(right, all)
 }
 
-// MacroF1 is the mean F of the classes that have pictures, NaN when none has. A class that is never predicted has F 0.
+// MacroF1 is the mean F of the classes that have images, NaN when none has. A class that is never predicted has F 0.
 func (c Confusion) MacroF1() float64 {
 	total, n := 0.0, 0
 	for i := range c.Classes {
-		if c.Pictures(i) > 0 {
+		if c.Images(i) > 0 {
 			total, n = total+c.Of(i).F(), n+1
 		}
 	}

@@ -85,7 +85,7 @@ func ReadCOCO(name string) (Set, error) {
 		return Set{}, fmt.Errorf("read the set %s: %w", name, err)
 	}
 	set.Dir = filepath.Dir(name)
-	if err := set.findPictures(name); err != nil {
+	if err := set.resolveImages(name); err != nil {
 		return Set{}, fmt.Errorf("read the set %s: %w", name, err)
 	}
 	return set, nil
@@ -130,18 +130,18 @@ func (file cocoFile) categories(set *Set) (map[cocoID]string, error) {
 	return byID, nil
 }
 
-// images adds the pictures and returns their places by id.
+// images adds the images and returns their places by id.
 func (file cocoFile) images(set *Set) (map[cocoID]int, error) {
 	if len(file.Images) == 0 {
-		return nil, errors.New("images is empty: a COCO file lists its pictures there")
+		return nil, errors.New("images is empty: a COCO file lists its images there")
 	}
 	byID := map[cocoID]int{}
 	for i, im := range file.Images {
 		if _, twice := byID[im.ID]; twice {
-			return nil, fmt.Errorf("images[%d]: id %s stands twice", i, im.ID)
+			return nil, fmt.Errorf("images[%d]: id %s appears twice", i, im.ID)
 		}
 		if im.File == "" {
-			return nil, fmt.Errorf("images[%d]: file_name is empty: name the picture's file", i)
+			return nil, fmt.Errorf("images[%d]: file_name is empty: name the image's file", i)
 		}
 		byID[im.ID] = i
 		set.Images = append(set.Images, Image{File: im.File, Width: int(im.Width), Height: int(im.Height), Reference: im.Reference, View: im.View})
@@ -172,7 +172,7 @@ func (file cocoFile) truths(set *Set, categories map[cocoID]string, images map[c
 		set.Truths = append(set.Truths, Truth{Image: image, Class: class, Box: box, Crowd: bool(a.Crowd)})
 	}
 	if len(empty) > 0 {
-		set.Notes = append(set.Notes, fmt.Sprintf("%d of %d annotations have no box with an area and are left out: %s", len(empty), len(file.Annotations), some(empty)))
+		set.Notes = append(set.Notes, fmt.Sprintf("%d of %d annotations have no box with an area and are left out: %s", len(empty), len(file.Annotations), firstFew(empty)))
 	}
 	return nil
 }
@@ -195,8 +195,8 @@ func (a cocoAnnotation) box() inspection.Box {
 	return b
 }
 
-// some lists the first of many.
-func some(list []string) string {
+// firstFew lists the first of many.
+func firstFew(list []string) string {
 	const most = 5
 	if len(list) > most {
 		return strings.Join(list[:most], ", ") + fmt.Sprintf(" and %d more", len(list)-most)
@@ -204,10 +204,10 @@ func some(list []string) string {
 	return strings.Join(list, ", ")
 }
 
-// findPictures brings the file names of a COCO file to where the pictures lie. Tools write the path of their own
-// machine, with its separators, and put the pictures beside the file, into images/, or beside the folder of the file. A
-// picture that is nowhere keeps its name: CheckFiles says so.
-func (s *Set) findPictures(file string) error {
+// resolveImages resolves the file names of a COCO file. Labelling tools write paths of their own machine, and put the
+// images beside the file, in images/, or beside the file's folder. A missing image keeps its name, and CheckFiles
+// reports it.
+func (s *Set) resolveImages(file string) error {
 	folders := []string{".", "images"}
 	// COCO's own form: annotations/instances_val.json, and val/ or images/val/
 	if filepath.Base(s.Dir) == "annotations" {
@@ -221,24 +221,24 @@ func (s *Set) findPictures(file string) error {
 		name := im.File
 		found, ok := s.find(name, folders)
 		if !ok && !filepath.IsLocal(name) {
-			return fmt.Errorf("images[%d]: file_name %q: no such picture below the set's own folder: put it there", i, name)
+			return fmt.Errorf("images[%d]: file_name %q: no such image below the set's own folder: put it there", i, name)
 		}
 		if ok && found != name {
 			moved = append(moved, fmt.Sprintf("%s is %s", name, found))
 			im.File = found
 		}
 		if before, twice := written[im.File]; twice && before != name {
-			return fmt.Errorf("images[%d]: file_name %q and %q would both be %s: lay the pictures where the file says", i, name, before, im.File)
+			return fmt.Errorf("images[%d]: file_name %q and %q would both be %s: put the images where the file says", i, name, before, im.File)
 		}
 		written[im.File] = name
 	}
 	if len(moved) > 0 {
-		s.Notes = append(s.Notes, fmt.Sprintf("%d of %d pictures lie elsewhere than the file says: %s", len(moved), len(s.Images), some(moved)))
+		s.Notes = append(s.Notes, fmt.Sprintf("%d of %d images were found under a different path: %s", len(moved), len(s.Images), firstFew(moved)))
 	}
 	return nil
 }
 
-// find looks for a picture in folders by as much of its name as there is: all of it, then without its first folders.
+// find searches folders for the longest existing suffix of an image's path.
 func (s *Set) find(name string, folders []string) (string, bool) {
 	exists := func(file string) bool {
 		info, err := os.Stat(s.Path(file))

@@ -5,18 +5,17 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/assay-vision/assay/cmd/assay/picture"
+	"github.com/assay-vision/assay/cmd/assay/imagefile"
 )
 
-// CheckFiles looks whether the set's pictures are there, and whether their masks are pictures of their size, so that a
-// run of an hour does not end at the last one. All that is wrong is said at once.
+// CheckFiles verifies up front that all images exist and that their masks match in size. It reports all errors at once.
 func (s Set) CheckFiles() error {
 	var errs []error
 	for _, im := range s.Images {
 		if info, err := os.Stat(s.Path(im.File)); err != nil {
-			errs = append(errs, fmt.Errorf("picture of the set: %w", err))
+			errs = append(errs, fmt.Errorf("image of the set: %w", err))
 		} else if info.IsDir() {
-			errs = append(errs, fmt.Errorf("picture of the set: %s is a folder", s.Path(im.File)))
+			errs = append(errs, fmt.Errorf("image of the set: %s is a folder", s.Path(im.File)))
 		}
 		if im.Mask != "" {
 			errs = append(errs, s.checkMask(im))
@@ -26,16 +25,16 @@ func (s Set) CheckFiles() error {
 }
 
 func (s Set) checkMask(im Image) error {
-	mask, err := picture.Size(s.Path(im.Mask))
+	mask, err := imagefile.Size(s.Path(im.Mask))
 	if err != nil {
 		return fmt.Errorf("mask of %s: %s: %w", im.File, im.Mask, err)
 	}
-	size, err := picture.Size(s.Path(im.File))
+	size, err := imagefile.Size(s.Path(im.File))
 	if err != nil {
-		return nil //nolint:nilerr // whether it is a picture is the node's to say
+		return nil //nolint:nilerr // the node reports unreadable images
 	}
 	if mask != size {
-		return fmt.Errorf("mask %s is %d x %d px and %s %d x %d: give a mask of the picture's size", im.Mask, mask.X, mask.Y, im.File, size.X, size.Y)
+		return fmt.Errorf("mask %s is %d x %d px and %s %d x %d: give a mask of the image's size", im.Mask, mask.X, mask.Y, im.File, size.X, size.Y)
 	}
 	_, err = ReadMask(s.Path(im.Mask), size.X, size.Y)
 	return err

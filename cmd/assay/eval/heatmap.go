@@ -20,13 +20,13 @@ type Heatmap struct {
 
 // DecodeHeatmap reads what came with a judgement.
 func DecodeHeatmap(h inspection.Heatmap) (*Heatmap, error) {
-	picture, err := png.Decode(bytes.NewReader(h.PNG))
+	img, err := png.Decode(bytes.NewReader(h.PNG))
 	if err != nil {
 		return nil, fmt.Errorf("heatmap: %w", err)
 	}
-	grey, ok := picture.(*image.Gray)
+	grey, ok := img.(*image.Gray)
 	if !ok {
-		return nil, fmt.Errorf("heatmap: its PNG is %T, want 8-bit grey", picture)
+		return nil, fmt.Errorf("heatmap: its PNG is %T, want 8-bit grey", img)
 	}
 	if !(h.Area.W() > 0) || !(h.Area.H() > 0) || !(h.High >= h.Low) || math.IsInf(h.High-h.Low, 0) {
 		return nil, fmt.Errorf("heatmap: area %v, low %v, high %v: want an area and a finite range", h.Area, h.Low, h.High)

@@ -153,7 +153,7 @@ func TestEvaluateAnomaly(t *testing.T) {
 	} {
 		near(t, c.what, c.got, c.want, 1e-9)
 	}
-	if r.Kinds[0].Kind != "cut" || r.Kinds[0].Called != 1 || r.All.Pictures != 2 || r.All.Defects != 2 || r.Normal.Pictures != 2 || r.Normal.Called != 1 {
+	if r.Kinds[0].Kind != "cut" || r.Kinds[0].Called != 1 || r.All.Images != 2 || r.All.Defects != 2 || r.Normal.Images != 2 || r.Normal.Called != 1 {
 		t.Errorf("counts: %+v", r)
 	}
 	if ticks != 4 || r.MapWidth != 4 || r.MapHeight != 1 || r.NoPixels != "" {
@@ -172,8 +172,8 @@ func TestEvaluateAnomalySaysWhyPixelsAreLeftOut(t *testing.T) {
 	if err != nil || r.NoPixels != "the model gives no heatmap" || !math.IsNaN(r.All.Pixel.Area) || r.All.Image.Area != 0.5 {
 		t.Errorf("no heatmap: %v, %q, pixel %v, image %v", err, r.NoPixels, r.All.Pixel.Area, r.All.Image.Area)
 	}
-	if r, err = EvaluateAnomaly(set, found[1:], none); err != nil || r.Unjudged != 1 || r.All.Pictures+r.Normal.Pictures != 3 {
-		t.Errorf("three of four judged: %v, %d left out, %d + %d counted; want 1 and 3", err, r.Unjudged, r.All.Pictures, r.Normal.Pictures)
+	if r, err = EvaluateAnomaly(set, found[1:], none); err != nil || r.Unjudged != 1 || r.All.Images+r.Normal.Images != 3 {
+		t.Errorf("three of four judged: %v, %d left out, %d + %d counted; want 1 and 3", err, r.Unjudged, r.All.Images, r.Normal.Images)
 	}
 	found[1].Heatmap = &inspection.Heatmap{}
 	if r, err = EvaluateAnomaly(set, found, none); err != nil || r.NoPixels != "3 of 4 results have no heatmap" {
@@ -186,7 +186,7 @@ func TestEvaluateAnomalySaysWhyPixelsAreLeftOut(t *testing.T) {
 	if _, err = EvaluateAnomaly(set, found, none); err == nil || !strings.Contains(err.Error(), "one size") {
 		t.Errorf("a mask of another size: %v", err)
 	}
-	if _, err = EvaluateAnomaly(set, nil, none); err == nil || !strings.Contains(err.Error(), "none of 4 pictures") {
+	if _, err = EvaluateAnomaly(set, nil, none); err == nil || !strings.Contains(err.Error(), "none of 4 images") {
 		t.Errorf("no answer: got %v", err)
 	}
 	found[0].Score = math.NaN()

@@ -6,7 +6,7 @@ import (
 	"image/color"
 	"os"
 
-	"github.com/assay-vision/assay/cmd/assay/picture"
+	"github.com/assay-vision/assay/cmd/assay/imagefile"
 )
 
 // ReadMask reads a mask, which must be width x height px: row by row, true where it marks a defect. Masks come as black
@@ -16,15 +16,15 @@ func ReadMask(file string, width, height int) ([]bool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mask of the set: %w", err)
 	}
-	p, lossy, err := picture.Decode(data)
+	p, lossy, err := imagefile.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("mask %s: %w", file, err)
 	}
 	if b := p.Bounds(); b.Dx() != width || b.Dy() != height {
-		return nil, fmt.Errorf("mask %s is %dx%d px, its picture %dx%d: they must be of one size", file, b.Dx(), b.Dy(), width, height)
+		return nil, fmt.Errorf("mask %s is %dx%d px, its image %dx%d: they must be of one size", file, b.Dx(), b.Dy(), width, height)
 	}
 	values, coloured := greys(p)
-	mask, why := marked(values, coloured, lossy)
+	mask, why := binarize(values, coloured, lossy)
 	if why != "" {
 		return nil, fmt.Errorf("mask %s %s: write a PNG with 0 where the part is sound and 255 where it is not", file, why)
 	}
@@ -54,10 +54,9 @@ func greys(p image.Image) (values []uint16, coloured bool) {
 	return values, coloured
 }
 
-// marked tells a mask's defects from the rest, or why that cannot be told:
-//   - colours, as VOC's palette, and files that are dark all over, which hold class numbers: all that is not black;
-//   - else, and in a JPEG, which has no exact values: what is brighter than the middle.
-func marked(values []uint16, coloured, lossy bool) (mask []bool, why string) {
+// binarize binarises a mask, or returns why it is ambiguous. In colour masks (VOC) and dark ones (class numbers), every
+// non-black pixel is a defect. Other masks, and all JPEGs, are thresholded at mid-grey.
+func binarize(values []uint16, coloured, lossy bool) (mask []bool, why string) {
 	const middle, black = 0x7F7F, 0x1000 // 127 of 8 bits; as dark as a JPEG's black may be
 	var most uint16
 	white, numbers, others := 0, 0, 0

@@ -1,7 +1,7 @@
 package eval
 
-// regions tells the connected parts of a mask apart, pixels that touch at an edge or a corner being of one part. It
-// returns the part of each pixel (meaningless where the mask is false) and the size of each part in pixels.
+// regions labels the 8-connected components of a mask. It returns each pixel's component (undefined where the mask is
+// false) and each component's size in pixels.
 func regions(mask []bool, width int) (of []int32, sizes []int) {
 	of = make([]int32, len(mask))
 	for i := range of {

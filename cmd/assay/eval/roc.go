@@ -44,7 +44,7 @@ func NewROC(normal, anomalous []float64) ROC {
 	return r
 }
 
-// levels is how many steps of score a Histogram tells apart.
+// levels is the number of bins of a Histogram.
 const levels = 1 << 16
 
 // Histogram counts the pixels of a set by score, in equal steps from the lowest to the highest score there is, so that
@@ -69,7 +69,7 @@ func (h *Histogram) level(score float64) int {
 	return int(min(max((score-h.low)/(h.high-h.low)*levels, 0), levels-1))
 }
 
-// Add counts one picture's pixels: scores row by row, and which of them are anomalous (nil: none). width is the length
+// Add counts one image's pixels: scores row by row, and which of them are anomalous (nil: none). width is the length
 // of a row.
 func (h *Histogram) Add(scores []float64, mask []bool, width int) {
 	var region []int32
@@ -99,7 +99,7 @@ func (h *Histogram) Merge(o *Histogram) {
 	h.defects += o.defects
 }
 
-// Levels is how many steps of score are told apart.
+// Levels returns the number of bins.
 func (h *Histogram) Levels() int { return len(h.normal) }
 
 // Defects is how many separate defects the masks show, pixels that touch at an edge or corner being one.

@@ -130,9 +130,9 @@ func TestConfusionCountsEveryPictureOnce(t *testing.T) {
 		found := 0
 		for i := range c.Classes {
 			of := c.Of(i)
-			all, found = all+c.Pictures(i), found+of.Right
-			if of.Right+of.Missed != c.Pictures(i) || of.Wrong < 0 {
-				t.Fatalf("class %s: %+v of %d pictures", c.Classes[i], of, c.Pictures(i))
+			all, found = all+c.Images(i), found+of.Right
+			if of.Right+of.Missed != c.Images(i) || of.Wrong < 0 {
+				t.Fatalf("class %s: %+v of %d pictures", c.Classes[i], of, c.Images(i))
 			}
 		}
 		if all != len(truth) || found != right {

@@ -23,7 +23,7 @@ const (
 	Anomaly  Task = "anomaly"  // a folder for each kind, one of them normal; masks of the others
 )
 
-// Set is pictures with their truth.
+// Set is images with their truth.
 type Set struct {
 	Task   Task
 	Dir    string // the folder to which files are relative
@@ -32,10 +32,10 @@ type Set struct {
 	Classes []string
 	Truths  []Truth  // Detect alone. Truth.Image indexes Images
 	Normal  string   // Anomaly alone: the kind that is normal
-	Notes   []string // what was left out of the file or read in another way than it is written, for people
+	Notes   []string // warnings about skipped or reinterpreted entries
 }
 
-// Image is one picture of a set.
+// Image is one image of a set.
 type Image struct {
 	File      string // as written, relative to Set.Dir
 	Width     int    // px; 0 when the set does not say
@@ -46,11 +46,10 @@ type Image struct {
 	Mask      string // Anomaly: file of its mask, relative to Set.Dir; empty: there is none
 }
 
-// DefaultNormal lists the folder names that are taken for the normal kind where nobody names it: MVTec AD's, and that
-// of the magnetic tiles.
+// DefaultNormal lists the folder names that are normal by default: MVTec AD's, and that of the magnetic tiles.
 func DefaultNormal() []string { return []string{"good", "MT_Free"} }
 
-// Masked reports whether the set has masks, without which nothing is known of places.
+// Masked reports whether the set has masks, which pixel metrics require.
 func (s Set) Masked() bool {
 	return slices.ContainsFunc(s.Images, func(im Image) bool { return im.Mask != "" })
 }
@@ -81,11 +80,11 @@ func Read(name string, task Task, normal string) (Set, error) {
 	return set, nil
 }
 
-// kind is one folder of a set with its picture files and masks, as paths in the set.
+// kind is one folder of a set with its image files and masks, as paths in the set.
 type kind struct {
-	name     string
-	pictures []string
-	masks    map[string]string // by picture
+	name   string
+	images []string
+	masks  map[string]string // by image
 }
 
 func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
@@ -114,7 +113,7 @@ func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 		} else {
 			set.Classes = append(set.Classes, k.name)
 		}
-		for _, p := range k.pictures {
+		for _, p := range k.images {
 			set.Images = append(set.Images, Image{File: p, Class: k.name, Mask: k.masks[p]})
 		}
 	}
@@ -129,7 +128,7 @@ func (s Set) checkKinds(kinds []kind, normal string) error {
 	}
 	switch {
 	case len(kinds) == 0:
-		return errors.New("it has no folder with pictures: give one for each class or kind")
+		return errors.New("it has no folder with images: give one for each class or kind")
 	case s.Task == Classify && len(kinds) < 2:
 		return fmt.Errorf("it has one class, %s: give a folder for each class", names[0])
 	case s.Task != Anomaly:
@@ -139,18 +138,18 @@ func (s Set) checkKinds(kinds []kind, normal string) error {
 	case s.Normal == "":
 		return fmt.Errorf("none of its folders %s is known as the normal kind: name it", strings.Join(names, ", "))
 	case len(s.Classes) == 0:
-		return fmt.Errorf("it has the normal kind %s alone: add a folder of defective pictures", s.Normal)
+		return fmt.Errorf("it has the normal kind %s alone: add a folder of defective images", s.Normal)
 	}
 	for _, im := range s.Images {
 		if s.Masked() && im.Class != s.Normal && im.Mask == "" {
-			return fmt.Errorf("%s has no mask, and others have: add it, or take all masks away to measure pictures alone", im.File)
+			return fmt.Errorf("%s has no mask, and others have: add it, or take all masks away to measure images alone", im.File)
 		}
 	}
 	return nil
 }
 
-// readKinds lists the folders below root with their pictures. truth is the folder that has the masks, empty: they lie
-// beside the pictures. Hidden folders and those without a picture are left out.
+// readKinds lists the folders below root with their images. truth is the folder that has the masks, empty: they lie
+// beside the images. Hidden folders and those without an image are left out.
 func readKinds(dir fs.FS, root, truth string) ([]kind, error) {
 	entries, err := fs.ReadDir(dir, root)
 	if err != nil {
@@ -166,18 +165,18 @@ func readKinds(dir fs.FS, root, truth string) ([]kind, error) {
 			return nil, err
 		}
 		if truth != "" {
-			if k.masks, err = readTruth(dir, path.Join(truth, k.name), k.pictures); err != nil {
+			if k.masks, err = readTruth(dir, path.Join(truth, k.name), k.images); err != nil {
 				return nil, err
 			}
 		}
-		if len(k.pictures) > 0 {
+		if len(k.images) > 0 {
 			kinds = append(kinds, k)
 		}
 	}
 	return kinds, nil
 }
 
-// maskOf returns the stem of the picture that a mask's stem names, as in 1_mask, 1_GT and 1_label.
+// maskOf returns the stem of the image that a mask's stem names, as in 1_mask, 1_GT and 1_label.
 func maskOf(name string) (of string, ok bool) {
 	i := strings.LastIndexByte(name, '_')
 	if i <= 0 || !slices.Contains([]string{"mask", "gt", "label"}, strings.ToLower(name[i+1:])) {
@@ -186,11 +185,11 @@ func maskOf(name string) (of string, ok bool) {
 	return name[:i], true
 }
 
-// readTruth finds the pictures' masks in a folder of their own, named as the pictures or as maskOf reads. The folder
-// may be missing, but a mask without a picture is an error: its picture would count as one without a defect.
-func readTruth(dir fs.FS, folder string, pictures []string) (map[string]string, error) {
+// readTruth finds the images' masks in a folder of their own, named as the images or as maskOf reads. The folder
+// may be missing, but a mask without an image is an error: its image would count as one without a defect.
+func readTruth(dir fs.FS, folder string, images []string) (map[string]string, error) {
 	masks, byStem := map[string]string{}, map[string]string{}
-	for _, p := range pictures {
+	for _, p := range images {
 		byStem[stem(p)] = p
 	}
 	entries, err := fs.ReadDir(dir, folder)
@@ -198,7 +197,7 @@ func readTruth(dir fs.FS, folder string, pictures []string) (map[string]string, 
 		return nil, fmt.Errorf("list the masks: %w", err)
 	}
 	for _, e := range entries {
-		if e.IsDir() || !isPicture(e.Name()) {
+		if e.IsDir() || !isImage(e.Name()) {
 			continue
 		}
 		p, ok := byStem[stem(e.Name())]
@@ -206,14 +205,14 @@ func readTruth(dir fs.FS, folder string, pictures []string) (map[string]string, 
 			p, ok = byStem[of]
 		}
 		if !ok {
-			return nil, fmt.Errorf("the mask %s has no picture of its name: add it, or take the mask away", path.Join(folder, e.Name()))
+			return nil, fmt.Errorf("the mask %s has no image of its name: add it, or take the mask away", path.Join(folder, e.Name()))
 		}
 		masks[p] = path.Join(folder, e.Name())
 	}
 	return masks, nil
 }
 
-// readKind lists one folder. A mask is x_mask.png (or as maskOf reads) beside the picture x.png or x.jpg, or x.png
+// readKind lists one folder. A mask is x_mask.png (or as maskOf reads) beside the image x.png or x.jpg, or x.png
 // beside x.jpg.
 func readKind(dir fs.FS, folder string) (kind, error) {
 	k := kind{name: path.Base(folder), masks: map[string]string{}}
@@ -223,14 +222,14 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 	}
 	jpegs, all := map[string]bool{}, map[string]bool{}
 	for _, e := range entries {
-		if isPicture(e.Name()) {
+		if isImage(e.Name()) {
 			all[stem(e.Name())] = true
 			jpegs[stem(e.Name())] = jpegs[stem(e.Name())] || strings.ToLower(path.Ext(e.Name())) != ".png"
 		}
 	}
-	masks := map[string]string{} // by the picture's stem
+	masks := map[string]string{} // by the image's stem
 	for _, e := range entries {
-		if e.IsDir() || !isPicture(e.Name()) {
+		if e.IsDir() || !isImage(e.Name()) {
 			continue
 		}
 		name, file := stem(e.Name()), path.Join(folder, e.Name())
@@ -241,10 +240,10 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 		case png && jpegs[name]:
 			masks[name] = file
 		default:
-			k.pictures = append(k.pictures, file)
+			k.images = append(k.images, file)
 		}
 	}
-	for _, p := range k.pictures {
+	for _, p := range k.images {
 		if m, ok := masks[stem(p)]; ok {
 			k.masks[p] = m
 		}
@@ -254,12 +253,12 @@ func readKind(dir fs.FS, folder string) (kind, error) {
 
 func stem(name string) string { return strings.TrimSuffix(path.Base(name), path.Ext(name)) }
 
-func isPicture(name string) bool { return formats.HasName(name) && !strings.HasPrefix(name, ".") }
+func isImage(name string) bool { return formats.HasName(name) && !strings.HasPrefix(name, ".") }
 
 func isDir(dir fs.FS, name string) bool {
 	info, err := fs.Stat(dir, name) // follows links, as the folder's owner meant them
 	return err == nil && info.IsDir()
 }
 
-// Path is where a file of the set lies.
+// Path returns the path of a file of the set.
 func (s Set) Path(file string) string { return filepath.Join(s.Dir, filepath.FromSlash(file)) }

@@ -103,7 +103,7 @@ func TestReadRefusesWhatCannotBeMeasured(t *testing.T) {
 		normal string
 		want   string
 	}{
-		{[]string{"readme.md"}, "", "", "no folder with pictures"},
+		{[]string{"readme.md"}, "", "", "no folder with images"},
 		{[]string{"a/1.png"}, "", "", "one class"},
 		{[]string{"good/1.png"}, "", "", "normal kind good alone"},
 		{[]string{"a/1.png", "b/1.png"}, Anomaly, "", "normal kind: name it"},
@@ -111,7 +111,7 @@ func TestReadRefusesWhatCannotBeMeasured(t *testing.T) {
 		{[]string{"good/1.png", "MT_Free/1.png", "a/1.png"}, Anomaly, "", "say which"},
 		{[]string{"good/1.png", "a/1.jpg", "a/1.png", "a/2.jpg"}, "", "", "a/2.jpg has no mask"},
 		{[]string{"a/1.png"}, Detect, "", "COCO file"},
-		{[]string{"test/good/0.png", "test/cut/0.png", "ground_truth/cut/0.png", "ground_truth/cut/7_mask.png"}, "", "", "7_mask.png has no picture"},
+		{[]string{"test/good/0.png", "test/cut/0.png", "ground_truth/cut/0.png", "ground_truth/cut/7_mask.png"}, "", "", "7_mask.png has no image"},
 	} {
 		if _, err := Read(folder(t, c.files...), c.task, c.normal); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: error %v, want one that says %q", c.files, err, c.want)

@@ -163,10 +163,10 @@ func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_access_proto_rawDescGZIP(), []int{2}
 }
 
-// All of it is secret but the names.
+// Everything except the names is secret.
 type JoinClusterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The CA with its private key, as PEM: each node of a cluster makes its own certificate by it.
+	// The CA with its private key, as PEM. Each node signs its own certificate with it.
 	Ca []byte `protobuf:"bytes,1,opt,name=ca,proto3" json:"ca,omitempty"`
 	// The file that cluster.key_file names. Empty: the cluster gossips in plain text.
 	Keys []byte `protobuf:"bytes,2,opt,name=keys,proto3" json:"keys,omitempty"`
@@ -254,13 +254,13 @@ func (x *JoinClusterResponse) GetRecordPassword() []byte {
 	return nil
 }
 
-// Account is a person who logs in at the page.
+// Account is a user of the review page.
 type Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// monitor, viewer, reviewer, engineer or admin.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	// Lines that he has to do with. Empty: all.
+	// The lines that the account is limited to. Empty: all.
 	Lines   []string               `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`
 	Created *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=created,proto3" json:"created,omitempty"`
 	// Who made it.
@@ -336,7 +336,7 @@ func (x *Account) GetBy() string {
 
 type CreateAccountRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name, role and lines count.
+	// Only name, role and lines are read.
 	Account *Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	// 8 characters or more, up to 1000 bytes.
 	Password      string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
@@ -584,19 +584,19 @@ func (*RemoveAccountResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_access_proto_rawDescGZIP(), []int{10}
 }
 
-// Key is who has a key, and what for.
+// Key describes the holder and scope of an API key.
 type Key struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// camera, monitor, viewer, mes, reviewer, engineer or admin.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	// Lines that it is for. Empty: all.
+	// The lines that the key is limited to. Empty: all.
 	Lines []string `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`
-	// Station and camera by which a camera must call itself. Empty: any.
+	// The station and camera names that the holder must use. Empty: any.
 	Station string                 `protobuf:"bytes,4,opt,name=station,proto3" json:"station,omitempty"`
 	Camera  string                 `protobuf:"bytes,5,opt,name=camera,proto3" json:"camera,omitempty"`
 	Created *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created,proto3" json:"created,omitempty"`
-	// Unset: it holds until it is revoked.
+	// Unset: valid until revoked.
 	Expires *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=expires,proto3" json:"expires,omitempty"`
 	Revoked bool                   `protobuf:"varint,8,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	// Who made or revoked it last, and when.
@@ -708,7 +708,7 @@ func (x *Key) GetAt() *timestamppb.Timestamp {
 
 type CreateKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name, role, lines, station, camera and expires count.
+	// Only name, role, lines, station, camera and expires are read.
 	Key           *Key `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -755,13 +755,13 @@ type CreateKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key itself: 256 random bits after "assay_".
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// host:port under which this node takes gRPC, the best first.
+	// The node's gRPC addresses as host:port, in order of preference.
 	Addresses []string `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`
-	// host:port under which it takes HTTP.
+	// The node's HTTP addresses as host:port.
 	Http []string `protobuf:"bytes,3,rep,name=http,proto3" json:"http,omitempty"`
-	// Certificates to trust, as PEM. Empty: these addresses are of the node's own machine, and need neither TLS nor key.
+	// Certificates to trust, as PEM. Empty: these addresses are loopback, and need neither TLS nor key.
 	Ca string `protobuf:"bytes,4,opt,name=ca,proto3" json:"ca,omitempty"`
-	// Those of gRPC alone are of the node's own machine, and speak no TLS.
+	// The gRPC addresses are loopback and do not use TLS.
 	Plain         bool `protobuf:"varint,5,opt,name=plain,proto3" json:"plain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -33,24 +33,25 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// AccessService says who may call. It is an admin's: whoever can open control.sock in the node's data directory, or has a key of
-// the role admin.
+// AccessService manages keys and accounts. It requires the admin role, which access to control.sock in the node's data
+// directory also grants.
 type AccessServiceClient interface {
-	// CreateKey makes a key and returns it: nobody can ask for it again. ALREADY_EXISTS where the name has one.
+	// CreateKey returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
 	CreateKey(ctx context.Context, in *CreateKeyRequest, opts ...grpc.CallOption) (*CreateKeyResponse, error)
-	// ListKeys returns all keys by name, those that were revoked too, and no secret.
+	// ListKeys returns all keys, including revoked ones, sorted by name and without secrets.
 	ListKeys(ctx context.Context, in *ListKeysRequest, opts ...grpc.CallOption) (*ListKeysResponse, error)
-	// RevokeKey ends a key, and every call that goes by it. NOT_FOUND where there is none of that name.
+	// RevokeKey revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name.
 	RevokeKey(ctx context.Context, in *RevokeKeyRequest, opts ...grpc.CallOption) (*RevokeKeyResponse, error)
-	// CreateAccount lets a person log in at the page. ALREADY_EXISTS where the name has an account.
+	// CreateAccount creates a login for the review page. ALREADY_EXISTS if the name has an account.
 	CreateAccount(ctx context.Context, in *CreateAccountRequest, opts ...grpc.CallOption) (*CreateAccountResponse, error)
-	// ListAccounts returns all accounts by name, and no secret.
+	// ListAccounts returns all accounts, sorted by name and without secrets.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
-	// RemoveAccount ends an account, and who is logged in by it. NOT_FOUND where there is none of that name.
+	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
 	RemoveAccount(ctx context.Context, in *RemoveAccountRequest, opts ...grpc.CallOption) (*RemoveAccountResponse, error)
-	// Invite makes a key by which one new node may join the cluster, once, within an hour.
+	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error)
-	// JoinCluster gives whoever has such a key what a node of the cluster needs. FAILED_PRECONDITION where this node has no cluster.
+	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
+	// node.
 	JoinCluster(ctx context.Context, in *JoinClusterRequest, opts ...grpc.CallOption) (*JoinClusterResponse, error)
 }
 
@@ -146,24 +147,25 @@ func (c *accessServiceClient) JoinCluster(ctx context.Context, in *JoinClusterRe
 // All implementations must embed UnimplementedAccessServiceServer
 // for forward compatibility.
 //
-// AccessService says who may call. It is an admin's: whoever can open control.sock in the node's data directory, or has a key of
-// the role admin.
+// AccessService manages keys and accounts. It requires the admin role, which access to control.sock in the node's data
+// directory also grants.
 type AccessServiceServer interface {
-	// CreateKey makes a key and returns it: nobody can ask for it again. ALREADY_EXISTS where the name has one.
+	// CreateKey returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
 	CreateKey(context.Context, *CreateKeyRequest) (*CreateKeyResponse, error)
-	// ListKeys returns all keys by name, those that were revoked too, and no secret.
+	// ListKeys returns all keys, including revoked ones, sorted by name and without secrets.
 	ListKeys(context.Context, *ListKeysRequest) (*ListKeysResponse, error)
-	// RevokeKey ends a key, and every call that goes by it. NOT_FOUND where there is none of that name.
+	// RevokeKey revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name.
 	RevokeKey(context.Context, *RevokeKeyRequest) (*RevokeKeyResponse, error)
-	// CreateAccount lets a person log in at the page. ALREADY_EXISTS where the name has an account.
+	// CreateAccount creates a login for the review page. ALREADY_EXISTS if the name has an account.
 	CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error)
-	// ListAccounts returns all accounts by name, and no secret.
+	// ListAccounts returns all accounts, sorted by name and without secrets.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
-	// RemoveAccount ends an account, and who is logged in by it. NOT_FOUND where there is none of that name.
+	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
 	RemoveAccount(context.Context, *RemoveAccountRequest) (*RemoveAccountResponse, error)
-	// Invite makes a key by which one new node may join the cluster, once, within an hour.
+	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(context.Context, *InviteRequest) (*InviteResponse, error)
-	// JoinCluster gives whoever has such a key what a node of the cluster needs. FAILED_PRECONDITION where this node has no cluster.
+	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
+	// node.
 	JoinCluster(context.Context, *JoinClusterRequest) (*JoinClusterResponse, error)
 	mustEmbedUnimplementedAccessServiceServer()
 }

@@ -23,22 +23,22 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Certificate is who got a certificate, and what for.
+// Certificate describes the holder and scope of an issued certificate.
 type Certificate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// camera, monitor, viewer, mes, reviewer, engineer, admin or node.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	// Lines that it is for. Empty: all.
+	// The lines that the certificate is limited to. Empty: all.
 	Lines []string `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`
-	// Station and camera by which a camera must call itself. Empty: any.
+	// The station and camera names that the holder must use. Empty: any.
 	Station string `protobuf:"bytes,4,opt,name=station,proto3" json:"station,omitempty"`
 	Camera  string `protobuf:"bytes,5,opt,name=camera,proto3" json:"camera,omitempty"`
 	// Hexadecimal.
 	Serial  string                 `protobuf:"bytes,6,opt,name=serial,proto3" json:"serial,omitempty"`
 	Created *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
 	Expires *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires,proto3" json:"expires,omitempty"`
-	// Unset: it was not.
+	// Unset: not revoked.
 	Revoked       *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -175,9 +175,9 @@ func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
 
 type ListCertificatesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What callers must trust to know the node, as PEM.
+	// The CA certificates that verify the node, as PEM.
 	Ca string `protobuf:"bytes,1,opt,name=ca,proto3" json:"ca,omitempty"`
-	// The certificate that the node shows, as PEM.
+	// The node's server certificate, as PEM.
 	Node          string         `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
 	Issued        []*Certificate `protobuf:"bytes,3,rep,name=issued,proto3" json:"issued,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -237,9 +237,9 @@ func (x *ListCertificatesResponse) GetIssued() []*Certificate {
 
 type IssueCertificateRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Name, role, lines, station, camera and expires count. Without expires it holds for 50 years.
+	// Only name, role, lines, station, camera and expires are read. The default lifetime is 50 years.
 	Certificate *Certificate `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
-	// For the role node: names and addresses by which it is called.
+	// For the role node: its host names and addresses.
 	Hosts         []string `protobuf:"bytes,2,rep,name=hosts,proto3" json:"hosts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -291,7 +291,7 @@ func (x *IssueCertificateRequest) GetHosts() []string {
 
 type IssueCertificateResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// PEM texts: the certificate, its private key, and what its holder must trust to know the node.
+	// PEM texts: the certificate, its private key, and the CA certificates that verify the node.
 	Certificate   string `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	Key           string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Ca            string `protobuf:"bytes,3,opt,name=ca,proto3" json:"ca,omitempty"`
@@ -433,7 +433,7 @@ func (*RevokeCertificateResponse) Descriptor() ([]byte, []int) {
 
 type ReplaceCARequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long the old CA counts beside the new one; it must be set. 0: not at all, and every caller is refused until he has a new credential.
+	// Required: how long the old CA stays valid. With 0, all callers are refused until they have new credentials.
 	Overlap       *durationpb.Duration `protobuf:"bytes,1,opt,name=overlap,proto3" json:"overlap,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

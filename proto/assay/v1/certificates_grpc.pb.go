@@ -29,14 +29,16 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// CertificateService is for callers who prove who they are by a certificate instead of a key. It is an admin's, as AccessService is. A node that
-// only its own machine can call has no certificates: FAILED_PRECONDITION.
+// CertificateService manages client certificates, the alternative to keys. It requires the admin role. A loopback-only
+// node has no certificates and returns FAILED_PRECONDITION.
 type CertificateServiceClient interface {
-	// ListCertificates returns what the node shows, and whose certificates its CA made, the oldest first.
+	// ListCertificates returns the node's own certificate and those that its CA issued, oldest first.
 	ListCertificates(ctx context.Context, in *ListCertificatesRequest, opts ...grpc.CallOption) (*ListCertificatesResponse, error)
-	// IssueCertificate makes a certificate and its private key: nobody can ask for the key again. Who has one may get another.
+	// IssueCertificate returns a new certificate and its private key, which cannot be retrieved later. One name may have
+	// several certificates.
 	IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error)
-	// RevokeCertificate ends certificates, and every call that goes by them. NOT_FOUND where the node's CA made none such.
+	// RevokeCertificate revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no
+	// matching one.
 	RevokeCertificate(ctx context.Context, in *RevokeCertificateRequest, opts ...grpc.CallOption) (*RevokeCertificateResponse, error)
 	// ReplaceCA makes a new CA.
 	ReplaceCA(ctx context.Context, in *ReplaceCARequest, opts ...grpc.CallOption) (*ReplaceCAResponse, error)
@@ -94,14 +96,16 @@ func (c *certificateServiceClient) ReplaceCA(ctx context.Context, in *ReplaceCAR
 // All implementations must embed UnimplementedCertificateServiceServer
 // for forward compatibility.
 //
-// CertificateService is for callers who prove who they are by a certificate instead of a key. It is an admin's, as AccessService is. A node that
-// only its own machine can call has no certificates: FAILED_PRECONDITION.
+// CertificateService manages client certificates, the alternative to keys. It requires the admin role. A loopback-only
+// node has no certificates and returns FAILED_PRECONDITION.
 type CertificateServiceServer interface {
-	// ListCertificates returns what the node shows, and whose certificates its CA made, the oldest first.
+	// ListCertificates returns the node's own certificate and those that its CA issued, oldest first.
 	ListCertificates(context.Context, *ListCertificatesRequest) (*ListCertificatesResponse, error)
-	// IssueCertificate makes a certificate and its private key: nobody can ask for the key again. Who has one may get another.
+	// IssueCertificate returns a new certificate and its private key, which cannot be retrieved later. One name may have
+	// several certificates.
 	IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateResponse, error)
-	// RevokeCertificate ends certificates, and every call that goes by them. NOT_FOUND where the node's CA made none such.
+	// RevokeCertificate revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no
+	// matching one.
 	RevokeCertificate(context.Context, *RevokeCertificateRequest) (*RevokeCertificateResponse, error)
 	// ReplaceCA makes a new CA.
 	ReplaceCA(context.Context, *ReplaceCARequest) (*ReplaceCAResponse, error)

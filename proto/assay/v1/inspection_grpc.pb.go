@@ -28,11 +28,11 @@ const (
 //
 // Frames in, verdicts out: the camera's side of a node.
 type InspectionServiceClient interface {
-	// One stream a camera. The camera sends Hello first and waits for Welcome; then it sends a Frame only while it holds a
-	// credit. Every frame gets an Answer, in the order in which answers are ready, not in the order of sending. What is
-	// wrong with one frame is said in its Answer; the stream itself ends only for a broken protocol (INVALID_ARGUMENT,
-	// FAILED_PRECONDITION; INTERNAL when the bytes are no InspectRequest), a message over the limit (RESOURCE_EXHAUSTED), or
-	// a node that shuts down (UNAVAILABLE): then frames that were taken are answered first.
+	// One stream per camera. The camera sends Hello and waits for Welcome. It then sends a Frame only while it holds a
+	// credit. Every frame gets an Answer, in order of completion. An error in one frame is reported in its Answer.
+	//
+	// The stream ends only on a protocol error (INVALID_ARGUMENT, FAILED_PRECONDITION; INTERNAL for a malformed message),
+	// an oversized message (RESOURCE_EXHAUSTED), or shutdown (UNAVAILABLE, after accepted frames are answered).
 	Inspect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[InspectRequest, InspectResponse], error)
 }
 
@@ -63,11 +63,11 @@ type InspectionService_InspectClient = grpc.BidiStreamingClient[InspectRequest, 
 //
 // Frames in, verdicts out: the camera's side of a node.
 type InspectionServiceServer interface {
-	// One stream a camera. The camera sends Hello first and waits for Welcome; then it sends a Frame only while it holds a
-	// credit. Every frame gets an Answer, in the order in which answers are ready, not in the order of sending. What is
-	// wrong with one frame is said in its Answer; the stream itself ends only for a broken protocol (INVALID_ARGUMENT,
-	// FAILED_PRECONDITION; INTERNAL when the bytes are no InspectRequest), a message over the limit (RESOURCE_EXHAUSTED), or
-	// a node that shuts down (UNAVAILABLE): then frames that were taken are answered first.
+	// One stream per camera. The camera sends Hello and waits for Welcome. It then sends a Frame only while it holds a
+	// credit. Every frame gets an Answer, in order of completion. An error in one frame is reported in its Answer.
+	//
+	// The stream ends only on a protocol error (INVALID_ARGUMENT, FAILED_PRECONDITION; INTERNAL for a malformed message),
+	// an oversized message (RESOURCE_EXHAUSTED), or shutdown (UNAVAILABLE, after accepted frames are answered).
 	Inspect(grpc.BidiStreamingServer[InspectRequest, InspectResponse]) error
 	mustEmbedUnimplementedInspectionServiceServer()
 }

@@ -22,7 +22,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// It fills in what frames of the station leave empty.
+// Defaults for the fields that a station's frames leave empty.
 type JobOrder struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Line      string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
@@ -30,14 +30,14 @@ type JobOrder struct {
 	Lot       string                 `protobuf:"bytes,3,opt,name=lot,proto3" json:"lot,omitempty"`
 	WorkOrder string                 `protobuf:"bytes,4,opt,name=work_order,json=workOrder,proto3" json:"work_order,omitempty"`
 	Product   string                 `protobuf:"bytes,5,opt,name=product,proto3" json:"product,omitempty"`
-	// Of frames that name none, and whose Hello names none.
+	// Applies if neither the frame nor its Hello names a recipe.
 	Recipe string `protobuf:"bytes,6,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// Parts that the lot will have; 0: not said.
+	// Planned number of parts in the lot; 0: unspecified.
 	Expected int32 `protobuf:"varint,7,opt,name=expected,proto3" json:"expected,omitempty"`
 	// Changes of the station's job order, this one included.
 	Count int32                  `protobuf:"varint,8,opt,name=count,proto3" json:"count,omitempty"`
 	Time  *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=time,proto3" json:"time,omitempty"`
-	// Who asked for it, as he says, and the address that he called from.
+	// The requester's name and network address.
 	By            string `protobuf:"bytes,10,opt,name=by,proto3" json:"by,omitempty"`
 	Peer          string `protobuf:"bytes,11,opt,name=peer,proto3" json:"peer,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -268,7 +268,7 @@ type SetJobRequest struct {
 	Product   string `protobuf:"bytes,5,opt,name=product,proto3" json:"product,omitempty"`
 	Recipe    string `protobuf:"bytes,6,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	Expected  int32  `protobuf:"varint,7,opt,name=expected,proto3" json:"expected,omitempty"`
-	// Who asks. Required.
+	// The requester's name. Required.
 	By            string `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -27,12 +27,12 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// What stations work on: the MES says it once, and not every camera with every frame.
+// Job orders: the MES sets lot, product and recipe once per station, so cameras need not send them with each frame.
 type JobServiceClient interface {
 	// The job order of a station, and those before it.
 	GetJob(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*GetJobResponse, error)
-	// Gives a station a new job order. It takes the place of the one before as a whole, and holds for the frames that come after the answer.
-	// NOT_FOUND where the node has no such recipe.
+	// Replaces a station's whole job order. It applies to frames that arrive after the response. NOT_FOUND for an unknown
+	// recipe.
 	SetJob(ctx context.Context, in *SetJobRequest, opts ...grpc.CallOption) (*SetJobResponse, error)
 }
 
@@ -68,12 +68,12 @@ func (c *jobServiceClient) SetJob(ctx context.Context, in *SetJobRequest, opts .
 // All implementations must embed UnimplementedJobServiceServer
 // for forward compatibility.
 //
-// What stations work on: the MES says it once, and not every camera with every frame.
+// Job orders: the MES sets lot, product and recipe once per station, so cameras need not send them with each frame.
 type JobServiceServer interface {
 	// The job order of a station, and those before it.
 	GetJob(context.Context, *GetJobRequest) (*GetJobResponse, error)
-	// Gives a station a new job order. It takes the place of the one before as a whole, and holds for the frames that come after the answer.
-	// NOT_FOUND where the node has no such recipe.
+	// Replaces a station's whole job order. It applies to frames that arrive after the response. NOT_FOUND for an unknown
+	// recipe.
 	SetJob(context.Context, *SetJobRequest) (*SetJobResponse, error)
 	mustEmbedUnimplementedJobServiceServer()
 }

@@ -142,9 +142,10 @@ func (*ListMembersRequest) Descriptor() ([]byte, []int) {
 type ListMembersResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
-	// What keeps nodes apart, each with the next step: an address in cluster.join that does not answer, a name that two have.
+	// Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name.
 	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// Which recipes and models are not the same on all members that answer, each with the next step. Frames of these are not shared by all.
+	// Recipes and models that differ between reachable members, each with its remedy. Not every node can take their
+	// frames.
 	Differences   []string `protobuf:"bytes,3,rep,name=differences,proto3" json:"differences,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -207,16 +208,17 @@ type Member struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// host:port for cameras and other nodes.
 	Grpc string `protobuf:"bytes,2,opt,name=grpc,proto3" json:"grpc,omitempty"`
-	// host:port for people.
+	// host:port of the REST API and the review page.
 	Http    string `protobuf:"bytes,3,opt,name=http,proto3" json:"http,omitempty"`
 	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
-	// It is about to stop and takes nothing new.
+	// The node is shutting down and accepts no new work.
 	Draining bool `protobuf:"varint,5,opt,name=draining,proto3" json:"draining,omitempty"`
-	// What it said of itself last.
+	// The last load report.
 	Load *Load `protobuf:"bytes,6,opt,name=load,proto3" json:"load,omitempty"`
-	// How long ago that was. Absent: it has not said anything yet.
+	// The age of that report. Absent: none was received.
 	LoadAge *durationpb.Duration `protobuf:"bytes,7,opt,name=load_age,json=loadAge,proto3" json:"load_age,omitempty"`
-	// The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". Empty also where it does not answer.
+	// The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". Empty also where it does not
+	// answer.
 	Ready         []string `protobuf:"bytes,8,rep,name=ready,proto3" json:"ready,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -313,9 +315,9 @@ type Load struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Frames that wait for a thread, each tile counted.
 	Waiting uint32 `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"`
-	// Frames that it is judging, other nodes' among them, and those that wait.
+	// Frames running or queued, including those from peers.
 	InFlight uint32 `protobuf:"varint,2,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
-	// Native threads that judge.
+	// Native inference threads.
 	Threads uint32 `protobuf:"varint,3,opt,name=threads,proto3" json:"threads,omitempty"`
 	// How long a frame that comes now would wait.
 	Wait          *durationpb.Duration `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`
@@ -381,17 +383,17 @@ func (x *Load) GetWait() *durationpb.Duration {
 	return nil
 }
 
-// What a node says of itself by gossip. Gossip takes 512 bytes of it and no more.
+// A node's gossip metadata, at most 512 bytes.
 type MemberMeta struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// ID of its store.
 	Store string `protobuf:"bytes,1,opt,name=store,proto3" json:"store,omitempty"`
 	// host:port for cameras and other nodes. Empty: it does not serve yet.
 	Grpc string `protobuf:"bytes,2,opt,name=grpc,proto3" json:"grpc,omitempty"`
-	// host:port for people.
+	// host:port of the REST API and the review page.
 	Http    string `protobuf:"bytes,3,opt,name=http,proto3" json:"http,omitempty"`
 	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
-	// Of what nodes say to each other.
+	// The version of the peer protocol.
 	Protocol uint32 `protobuf:"varint,8,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	// ID of the shared database.
 	Database string `protobuf:"bytes,9,opt,name=database,proto3" json:"database,omitempty"`

@@ -27,12 +27,12 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The nodes that judge together: what `assay cluster` shows.
+// Cluster membership, as shown by `assay cluster`.
 type ClusterServiceClient interface {
-	// The node that is asked comes first, the others that are alive by name. A node alone answers with itself.
+	// Returns this node, then the live peers sorted by name. A standalone node returns only itself.
 	ListMembers(ctx context.Context, in *ListMembersRequest, opts ...grpc.CallOption) (*ListMembersResponse, error)
-	// Stops waiting for a node or a camera that is gone for good. What that node has not shipped to the shared database no longer
-	// keeps parts from passing. FAILED_PRECONDITION while the node runs, NOT_FOUND where nothing has the name.
+	// Stops waiting for a node or camera that is permanently gone. Results that the node has not shipped to the shared
+	// database no longer block the interlock. FAILED_PRECONDITION while the node runs, NOT_FOUND for an unknown name.
 	Forget(ctx context.Context, in *ForgetRequest, opts ...grpc.CallOption) (*ForgetResponse, error)
 }
 
@@ -68,12 +68,12 @@ func (c *clusterServiceClient) Forget(ctx context.Context, in *ForgetRequest, op
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// The nodes that judge together: what `assay cluster` shows.
+// Cluster membership, as shown by `assay cluster`.
 type ClusterServiceServer interface {
-	// The node that is asked comes first, the others that are alive by name. A node alone answers with itself.
+	// Returns this node, then the live peers sorted by name. A standalone node returns only itself.
 	ListMembers(context.Context, *ListMembersRequest) (*ListMembersResponse, error)
-	// Stops waiting for a node or a camera that is gone for good. What that node has not shipped to the shared database no longer
-	// keeps parts from passing. FAILED_PRECONDITION while the node runs, NOT_FOUND where nothing has the name.
+	// Stops waiting for a node or camera that is permanently gone. Results that the node has not shipped to the shared
+	// database no longer block the interlock. FAILED_PRECONDITION while the node runs, NOT_FOUND for an unknown name.
 	Forget(context.Context, *ForgetRequest) (*ForgetResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

@@ -23,7 +23,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Where a model version stands on this node.
+// The state of a model version on this node.
 type ModelState int32
 
 const (
@@ -443,7 +443,7 @@ func (x *GetModelRequest) GetVersion() string {
 type GetModelResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Model *Model                 `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
-	// The manifest as it stands in the repository (YAML).
+	// The manifest's text (YAML).
 	Manifest      string `protobuf:"bytes,2,opt,name=manifest,proto3" json:"manifest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -498,7 +498,7 @@ type ProfileModelRequest struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Empty: the active version.
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// Measure it although it was measured before.
+	// Measure again even if a profile exists.
 	Measure       bool `protobuf:"varint,3,opt,name=measure,proto3" json:"measure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -561,30 +561,30 @@ type ProfileModelResponse struct {
 	// What it was measured on: cpu, cuda:0, ...
 	Device  string          `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
 	Surface []*ProfilePoint `protobuf:"bytes,3,rep,name=surface,proto3" json:"surface,omitempty"`
-	// How it runs when frames wait.
+	// The configuration used when frames are queued.
 	Throughput *ProfilePoint `protobuf:"bytes,4,opt,name=throughput,proto3" json:"throughput,omitempty"`
-	// How it runs for a frame that comes alone. Absent: as for throughput, since all threads on one run are not faster.
+	// The configuration used for a single frame on an idle node. Absent: intra-op parallelism is no faster.
 	Idle     *ProfilePoint          `protobuf:"bytes,5,opt,name=idle,proto3" json:"idle,omitempty"`
 	Measured *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=measured,proto3" json:"measured,omitempty"`
 	// How long measuring took.
 	Took *durationpb.Duration `protobuf:"bytes,7,opt,name=took,proto3" json:"took,omitempty"`
 	// The figures are from an earlier start of the node.
 	Cached bool `protobuf:"varint,8,opt,name=cached,proto3" json:"cached,omitempty"`
-	// All that was to be measured was. What is incomplete is not kept.
+	// Every configuration was measured. Incomplete profiles are not cached.
 	Complete bool `protobuf:"varint,9,opt,name=complete,proto3" json:"complete,omitempty"`
-	// It is loaded by a plan now, so that the fields below are known.
+	// The model is loaded with a plan, and the fields below are valid.
 	Loaded bool `protobuf:"varint,10,opt,name=loaded,proto3" json:"loaded,omitempty"`
-	// It runs in another way than was chosen here, until it is loaded next.
+	// The chosen plan takes effect only when the model is next loaded.
 	Waits bool `protobuf:"varint,11,opt,name=waits,proto3" json:"waits,omitempty"`
-	// Time that its runs take over the time that was measured, as a running mean; 1 where that is true, 0 where too little runs to tell.
+	// Running mean of actual over profiled run time. 0: too few runs.
 	DriftRatio float64 `protobuf:"fixed64,12,opt,name=drift_ratio,json=driftRatio,proto3" json:"drift_ratio,omitempty"`
 	// The ratio has been off by more than a fifth for half a minute.
 	Drifted bool `protobuf:"varint,13,opt,name=drifted,proto3" json:"drifted,omitempty"`
-	// Its runs by one thread since it was loaded.
+	// Single-threaded runs since loading.
 	Narrow *RunEstimate `protobuf:"bytes,14,opt,name=narrow,proto3" json:"narrow,omitempty"`
-	// Its runs by all threads since it was loaded.
+	// Runs with intra-op parallelism since loading.
 	Wide *RunEstimate `protobuf:"bytes,15,opt,name=wide,proto3" json:"wide,omitempty"`
-	// Graphs that were not measured, because they do not give the answers of the golden set here: each with the reason and the remedy.
+	// Variants that failed the golden check here and were not measured, each with reason and remedy.
 	Refused       []string `protobuf:"bytes,16,rep,name=refused,proto3" json:"refused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -732,14 +732,14 @@ func (x *ProfileModelResponse) GetRefused() []string {
 	return nil
 }
 
-// One way to run a model, and how long a run took.
+// One execution configuration and its measured run time.
 type ProfilePoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The graph, by its name in the manifest; default is model.onnx.
 	Variant string `protobuf:"bytes,1,opt,name=variant,proto3" json:"variant,omitempty"`
 	// Native threads of one run.
 	Threads int32 `protobuf:"varint,2,opt,name=threads,proto3" json:"threads,omitempty"`
-	// Runs at the same time.
+	// Concurrent runs.
 	Callers int32 `protobuf:"varint,3,opt,name=callers,proto3" json:"callers,omitempty"`
 	// Samples of one run.
 	Batch  int32                `protobuf:"varint,4,opt,name=batch,proto3" json:"batch,omitempty"`
@@ -839,7 +839,7 @@ func (x *ProfilePoint) GetRuns() int32 {
 	return 0
 }
 
-// What runs take now.
+// Observed run times.
 type RunEstimate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Runs  int64                  `protobuf:"varint,1,opt,name=runs,proto3" json:"runs,omitempty"`
@@ -1177,9 +1177,9 @@ type ActivateModelRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// Who asks, for the record.
+	// The requester's name, for the audit trail.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// Why, for the record.
+	// For the audit trail.
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1246,7 +1246,7 @@ func (x *ActivateModelRequest) GetReason() string {
 type ActivateModelResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Activation *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
-	// False: the version was active by record already, and nothing was done. The activation is the one that made it so.
+	// False: the version had already been activated, and activation is that earlier entry.
 	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1299,9 +1299,9 @@ func (x *ActivateModelResponse) GetChanged() bool {
 type RollbackModelRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Who asks, for the record.
+	// The requester's name, for the audit trail.
 	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
-	// Why, for the record.
+	// For the audit trail.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1583,7 +1583,8 @@ func (x *ListActivationsResponse) GetActivations() []*Activation {
 type Activation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// activate, rollback, keep (the first push of a model: the version that was active by default stays so) or remove (of the only version).
+	// activate, rollback, keep (the first push of a model: the version that was active by default stays so) or remove (of
+	// the only version).
 	Act string `protobuf:"bytes,2,opt,name=act,proto3" json:"act,omitempty"`
 	// The version before. Empty: none was active.
 	From string `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
@@ -1592,9 +1593,9 @@ type Activation struct {
 	// Of the version that became active.
 	Digest string                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`
 	Time   *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=time,proto3" json:"time,omitempty"`
-	// Who asked, as they said.
+	// The requester's name.
 	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
-	// The address that asked.
+	// The requester's network address.
 	Peer          string `protobuf:"bytes,8,opt,name=peer,proto3" json:"peer,omitempty"`
 	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields

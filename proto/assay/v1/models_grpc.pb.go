@@ -38,19 +38,18 @@ type ModelServiceClient interface {
 	ListModels(ctx context.Context, in *ListModelsRequest, opts ...grpc.CallOption) (*ListModelsResponse, error)
 	// NOT_FOUND when the name or version is unknown.
 	GetModel(ctx context.Context, in *GetModelRequest, opts ...grpc.CallOption) (*GetModelResponse, error)
-	// How a model was measured on this node, and how it runs. A model that was not is measured now, which takes seconds; the
-	// node's own frames go first. NOT_FOUND when the name or version is unknown, RESOURCE_EXHAUSTED when the node has too
-	// much to do for measuring.
+	// Returns a model's performance profile and execution plan on this node. A model without a profile is measured now,
+	// which takes seconds; production frames have priority. NOT_FOUND for an unknown name or version, RESOURCE_EXHAUSTED
+	// if the node is too busy to measure.
 	ProfileModel(ctx context.Context, in *ProfileModelRequest, opts ...grpc.CallOption) (*ProfileModelResponse, error)
-	// Brings a version into the repository, beside those that are there, and activates nothing. The stream is one header, then
-	// for each file of the version its name and after it its bytes. A version that is there already with the same files is no
-	// error; ALREADY_EXISTS when its files are others, INVALID_ARGUMENT when what came is no good version. Nothing stays of an
-	// upload that fails.
+	// Uploads a version without activating it. The stream is one header, then each file's name followed by its bytes.
+	// Uploading identical files again succeeds. ALREADY_EXISTS if the version exists with different files,
+	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind.
 	PushModel(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[PushModelRequest, PushModelResponse], error)
-	// Makes a version the one that recipes without @version use, once it is loaded, warm, and has given the answers of its golden
-	// set for each of them. The switch is recorded before it is in force; no frame is lost. On any error the version before stays:
-	// NOT_FOUND when there is no such version, FAILED_PRECONDITION when its answers are not those of its golden set,
-	// INVALID_ARGUMENT when it cannot be loaded or does not fit a recipe.
+	// Sets the version that recipes without @version use. It is first loaded, warmed up and checked against its golden
+	// set for each recipe. The switch is recorded before it takes effect, and loses no frame. On error the previous
+	// version stays active: NOT_FOUND for an unknown version, FAILED_PRECONDITION if the golden check fails,
+	// INVALID_ARGUMENT if it cannot be loaded or does not fit a recipe.
 	ActivateModel(ctx context.Context, in *ActivateModelRequest, opts ...grpc.CallOption) (*ActivateModelResponse, error)
 	// Activates the version that was active before the present one. FAILED_PRECONDITION when none was.
 	RollbackModel(ctx context.Context, in *RollbackModelRequest, opts ...grpc.CallOption) (*RollbackModelResponse, error)
@@ -160,19 +159,18 @@ type ModelServiceServer interface {
 	ListModels(context.Context, *ListModelsRequest) (*ListModelsResponse, error)
 	// NOT_FOUND when the name or version is unknown.
 	GetModel(context.Context, *GetModelRequest) (*GetModelResponse, error)
-	// How a model was measured on this node, and how it runs. A model that was not is measured now, which takes seconds; the
-	// node's own frames go first. NOT_FOUND when the name or version is unknown, RESOURCE_EXHAUSTED when the node has too
-	// much to do for measuring.
+	// Returns a model's performance profile and execution plan on this node. A model without a profile is measured now,
+	// which takes seconds; production frames have priority. NOT_FOUND for an unknown name or version, RESOURCE_EXHAUSTED
+	// if the node is too busy to measure.
 	ProfileModel(context.Context, *ProfileModelRequest) (*ProfileModelResponse, error)
-	// Brings a version into the repository, beside those that are there, and activates nothing. The stream is one header, then
-	// for each file of the version its name and after it its bytes. A version that is there already with the same files is no
-	// error; ALREADY_EXISTS when its files are others, INVALID_ARGUMENT when what came is no good version. Nothing stays of an
-	// upload that fails.
+	// Uploads a version without activating it. The stream is one header, then each file's name followed by its bytes.
+	// Uploading identical files again succeeds. ALREADY_EXISTS if the version exists with different files,
+	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind.
 	PushModel(grpc.ClientStreamingServer[PushModelRequest, PushModelResponse]) error
-	// Makes a version the one that recipes without @version use, once it is loaded, warm, and has given the answers of its golden
-	// set for each of them. The switch is recorded before it is in force; no frame is lost. On any error the version before stays:
-	// NOT_FOUND when there is no such version, FAILED_PRECONDITION when its answers are not those of its golden set,
-	// INVALID_ARGUMENT when it cannot be loaded or does not fit a recipe.
+	// Sets the version that recipes without @version use. It is first loaded, warmed up and checked against its golden
+	// set for each recipe. The switch is recorded before it takes effect, and loses no frame. On error the previous
+	// version stays active: NOT_FOUND for an unknown version, FAILED_PRECONDITION if the golden check fails,
+	// INVALID_ARGUMENT if it cannot be loaded or does not fit a recipe.
 	ActivateModel(context.Context, *ActivateModelRequest) (*ActivateModelResponse, error)
 	// Activates the version that was active before the present one. FAILED_PRECONDITION when none was.
 	RollbackModel(context.Context, *RollbackModelRequest) (*RollbackModelResponse, error)

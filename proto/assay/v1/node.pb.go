@@ -63,9 +63,9 @@ type GetStatusResponse struct {
 	Node    string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	Uptime  *durationpb.Duration   `protobuf:"bytes,3,opt,name=uptime,proto3" json:"uptime,omitempty"`
-	// Frames that are taken are judged and recorded: every recipe ready, disk fine.
+	// Accepted frames are judged and recorded: every recipe ready, disk fine.
 	Ready bool `protobuf:"varint,4,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Each thing that is not as it was configured, with the next step.
+	// Deviations from the configuration, each with its remedy.
 	Warnings []string `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	Storage  *Storage `protobuf:"bytes,6,opt,name=storage,proto3" json:"storage,omitempty"`
 	// Since start, by outcome: pass, fail, review, undetermined.
@@ -207,7 +207,7 @@ type Storage struct {
 	// By image state: pending, kept, shed, lost.
 	Images  map[string]uint64 `protobuf:"bytes,6,rep,name=images,proto3" json:"images,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	Results uint64            `protobuf:"varint,7,opt,name=results,proto3" json:"results,omitempty"`
-	// Days until the budget is used at the rate of the last day; absent when that cannot be told yet.
+	// Days until the budget is used at the rate of the last day; absent when that cannot be estimated yet.
 	DaysLeft *float64 `protobuf:"fixed64,8,opt,name=days_left,json=daysLeft,proto3,oneof" json:"days_left,omitempty"`
 	// Nothing can be recorded now.
 	Full          bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`

@@ -28,7 +28,7 @@ type Part struct {
 	Id      string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Line    string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
 	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
-	// Empty where nobody read it.
+	// Empty if no serial was read.
 	Serial string `protobuf:"bytes,4,opt,name=serial,proto3" json:"serial,omitempty"`
 	// As the frames state it; may be empty.
 	RunId string `protobuf:"bytes,5,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
@@ -37,23 +37,22 @@ type Part struct {
 	Lot       string `protobuf:"bytes,7,opt,name=lot,proto3" json:"lot,omitempty"`
 	WorkOrder string `protobuf:"bytes,8,opt,name=work_order,json=workOrder,proto3" json:"work_order,omitempty"`
 	Product   string `protobuf:"bytes,9,opt,name=product,proto3" json:"product,omitempty"`
-	// By which the first frame was judged.
+	// The recipe that judged the first frame.
 	Recipe         string `protobuf:"bytes,10,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	RecipeRevision int32  `protobuf:"varint,11,opt,name=recipe_revision,json=recipeRevision,proto3" json:"recipe_revision,omitempty"`
-	// By which another frame of it was judged; empty where all were judged by the same.
+	// A different recipe that judged another frame of the part; empty if there is none.
 	OtherRecipe string `protobuf:"bytes,12,opt,name=other_recipe,json=otherRecipe,proto3" json:"other_recipe,omitempty"`
-	// The most careful of its frames. A missing view counts as UNDETERMINED.
+	// The worst verdict of its frames. A missing view counts as UNDETERMINED.
 	Verdict Verdict `protobuf:"varint,13,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// Every view that the recipe asks for is there.
 	Complete bool `protobuf:"varint,14,opt,name=complete,proto3" json:"complete,omitempty"`
-	// It is not complete, and no more is waited for: the recipe's part_timeout is over. A view that comes under the same run_id counts
-	// all the same.
+	// The part is incomplete and the recipe's part_timeout has expired. A late view with the same run_id still counts.
 	Closed bool `protobuf:"varint,15,opt,name=closed,proto3" json:"closed,omitempty"`
 	// Another run of the serial decides: a later one, or a worse one that may be later.
 	Replaced bool `protobuf:"varint,16,opt,name=replaced,proto3" json:"replaced,omitempty"`
 	// Views that the recipe asks for and that are not there.
 	Missing []string `protobuf:"bytes,17,rep,name=missing,proto3" json:"missing,omitempty"`
-	// Those that are there, in the order of their coming.
+	// The views received, in order of arrival.
 	Views []*PartView `protobuf:"bytes,18,rep,name=views,proto3" json:"views,omitempty"`
 	// When its first and its last frame were received.
 	First *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=first,proto3" json:"first,omitempty"`
@@ -272,11 +271,11 @@ type PartView struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty where the frames state none.
 	View string `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
-	// The most careful of its frames.
+	// The worst verdict of its frames.
 	Verdict Verdict `protobuf:"varint,2,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	Frames  int32   `protobuf:"varint,3,opt,name=frames,proto3" json:"frames,omitempty"`
-	// Of its frames, by time of receipt: ResultService.GetResult gives each with its defects. Of a part with more than 1000 frames some
-	// are left out.
+	// Of its frames, by time of receipt: ResultService.GetResult gives each with its defects. Of a part with more than
+	// 1000 frames some are left out.
 	ResultIds     []string `protobuf:"bytes,4,rep,name=result_ids,json=resultIds,proto3" json:"result_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -340,7 +339,7 @@ func (x *PartView) GetResultIds() []string {
 	return nil
 }
 
-// Empty fields do not limit; all that are set must hold.
+// Empty fields match everything. All set fields must match.
 type PartFilter struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Serial    string                 `protobuf:"bytes,1,opt,name=serial,proto3" json:"serial,omitempty"`
@@ -356,7 +355,7 @@ type PartFilter struct {
 	// By the receipt of the run's first frame: from inclusive, to exclusive.
 	From *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=from,proto3" json:"from,omitempty"`
 	To   *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=to,proto3" json:"to,omitempty"`
-	// Only of these lines, beside `line`; empty means all.
+	// Restricts to these lines, in addition to `line`. Empty: all.
 	Lines         []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -683,7 +682,7 @@ func (x *ListPartsResponse) GetNextCursor() string {
 type WatchPartsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Filter *PartFilter            `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Go on after this cursor. Empty: from now on; "0": from the beginning.
+	// Resume after this cursor. Empty: from now on; "0": from the beginning.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
 	// Parts in one answer, 1 to 1000; 0 means 100.
 	PageSize      int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
@@ -746,7 +745,7 @@ type WatchPartsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order of their changes.
 	Parts []*Part `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
-	// Keep it: a watch that names it goes on after these parts.
+	// Pass it as `after` to resume after these parts.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -899,7 +898,7 @@ type DisposePartRequest struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// In the order in which they were said, 1 to 1000: judged_good, judged_bad, inconclusive or withdrawn.
+	// 1 to 1000 dispositions, oldest first: judged_good, judged_bad, inconclusive or withdrawn.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -958,7 +957,7 @@ func (x *DisposePartRequest) GetWords() []*Word {
 
 type DisposePartResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As it is with the words.
+	// The updated part.
 	Part          *Part `protobuf:"bytes,1,opt,name=part,proto3" json:"part,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1082,11 +1081,11 @@ func (x *MayPassRequest) GetSince() *timestamppb.Timestamp {
 
 type MayPassResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Nothing but true means yes.
+	// The part may pass only if this is true.
 	Yes bool `protobuf:"varint,1,opt,name=yes,proto3" json:"yes,omitempty"`
 	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty with yes.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	// The same in a sentence for a person.
+	// The reason in human-readable form.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	// The run that was looked at; absent where there is none.
 	Part *Part `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
@@ -1345,9 +1344,9 @@ type Delivery struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Scheme, host and port only: path and query may be secret.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	// Parts that it has still to hear of, those that its filter leaves out among them.
+	// Parts not yet delivered, including those that its filter will exclude.
 	Behind int32 `protobuf:"varint,3,opt,name=behind,proto3" json:"behind,omitempty"`
-	// Absent while it takes what it is sent.
+	// Absent while deliveries succeed.
 	FailingSince *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty"`
 	LastError    string                 `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	// How many parts are set aside and tried again, and the latest of them.

@@ -34,29 +34,30 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// What became of parts: the MES's side of a node. A part is one run: one measurement of a serial at one station, joined from its
-// frames. In a cluster any node answers for all.
+// Part results for the MES. A part is one run: one measurement of a serial at one station, joined from its frames. In a
+// cluster any node answers for all.
 type PartServiceClient interface {
 	// The part of a frame, by the frame's result id. NOT_FOUND when there is none.
 	GetPart(ctx context.Context, in *GetPartRequest, opts ...grpc.CallOption) (*GetPartResponse, error)
 	// Parts page by page, the newest run first.
 	ListParts(ctx context.Context, in *ListPartsRequest, opts ...grpc.CallOption) (*ListPartsResponse, error)
-	// Every change from a cursor on, in order, each part as it is then. At least once; a state in between may be left out.
+	// Every change from a cursor on, in order, each part as it is then. At least once; a state in between may be left
+	// out.
 	WatchParts(ctx context.Context, in *WatchPartsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPartsResponse], error)
-	// May this part move on from a station? A no is an answer, not an error.
+	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
 	MayPass(ctx context.Context, in *MayPassRequest, opts ...grpc.CallOption) (*MayPassResponse, error)
-	// States the serial of a part that was measured without one. Its frames get it too, and so do those that come later under its run_id.
-	// NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. A call that is sent again changes nothing.
+	// Sets the serial of a part that was measured without one. Its frames get it too, and so do those that come later
+	// under its run_id. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
 	SetSerial(ctx context.Context, in *SetSerialRequest, opts ...grpc.CallOption) (*SetSerialResponse, error)
-	// Says the same words of each frame of a part. A missing view stays missing. Errors are those of ResultService.Dispose, and
-	// FAILED_PRECONDITION for a part of which no picture came.
+	// Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of
+	// ResultService.Dispose, and FAILED_PRECONDITION for a part without any image.
 	DisposePart(ctx context.Context, in *DisposePartRequest, opts ...grpc.CallOption) (*DisposePartResponse, error)
-	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was
-	// not restored, NOT_FOUND for a serial without a run.
+	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
+	// where the node was not restored, NOT_FOUND for a serial without a run.
 	ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error)
-	// Who is told of parts, and how far each is.
+	// Lists the webhooks and their backlog.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
-	// Sends parts to one of them again. NOT_FOUND where nobody has the name.
+	// Resends parts to a webhook. NOT_FOUND for an unknown name.
 	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
 }
 
@@ -171,29 +172,30 @@ func (c *partServiceClient) Replay(ctx context.Context, in *ReplayRequest, opts 
 // All implementations must embed UnimplementedPartServiceServer
 // for forward compatibility.
 //
-// What became of parts: the MES's side of a node. A part is one run: one measurement of a serial at one station, joined from its
-// frames. In a cluster any node answers for all.
+// Part results for the MES. A part is one run: one measurement of a serial at one station, joined from its frames. In a
+// cluster any node answers for all.
 type PartServiceServer interface {
 	// The part of a frame, by the frame's result id. NOT_FOUND when there is none.
 	GetPart(context.Context, *GetPartRequest) (*GetPartResponse, error)
 	// Parts page by page, the newest run first.
 	ListParts(context.Context, *ListPartsRequest) (*ListPartsResponse, error)
-	// Every change from a cursor on, in order, each part as it is then. At least once; a state in between may be left out.
+	// Every change from a cursor on, in order, each part as it is then. At least once; a state in between may be left
+	// out.
 	WatchParts(*WatchPartsRequest, grpc.ServerStreamingServer[WatchPartsResponse]) error
-	// May this part move on from a station? A no is an answer, not an error.
+	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
 	MayPass(context.Context, *MayPassRequest) (*MayPassResponse, error)
-	// States the serial of a part that was measured without one. Its frames get it too, and so do those that come later under its run_id.
-	// NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. A call that is sent again changes nothing.
+	// Sets the serial of a part that was measured without one. Its frames get it too, and so do those that come later
+	// under its run_id. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
 	SetSerial(context.Context, *SetSerialRequest) (*SetSerialResponse, error)
-	// Says the same words of each frame of a part. A missing view stays missing. Errors are those of ResultService.Dispose, and
-	// FAILED_PRECONDITION for a part of which no picture came.
+	// Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of
+	// ResultService.Dispose, and FAILED_PRECONDITION for a part without any image.
 	DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error)
-	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was
-	// not restored, NOT_FOUND for a serial without a run.
+	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
+	// where the node was not restored, NOT_FOUND for a serial without a run.
 	ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error)
-	// Who is told of parts, and how far each is.
+	// Lists the webhooks and their backlog.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
-	// Sends parts to one of them again. NOT_FOUND where nobody has the name.
+	// Resends parts to a webhook. NOT_FOUND for an unknown name.
 	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
 	mustEmbedUnimplementedPartServiceServer()
 }

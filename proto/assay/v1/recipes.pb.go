@@ -39,14 +39,14 @@ type Recipe struct {
 	References []string `protobuf:"bytes,7,rep,name=references,proto3" json:"references,omitempty"`
 	// Its model is warm: frames are judged.
 	Ready bool `protobuf:"varint,8,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Why not ready, or what is wrong with a newer file that was not taken.
+	// Why it is not ready, or why a newer file was rejected.
 	Message  string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
 	Imported *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=imported,proto3" json:"imported,omitempty"`
 	// Candidates are kept from this score on, 0 to 1.
 	ReportAt float64 `protobuf:"fixed64,11,opt,name=report_at,json=reportAt,proto3" json:"report_at,omitempty"`
-	// Not ready yet: its first model is being loaded. Where it is neither ready nor loading somebody must act on the message.
+	// Its first model is loading. A recipe that is neither ready nor loading needs attention: see message.
 	Loading bool `protobuf:"varint,12,opt,name=loading,proto3" json:"loading,omitempty"`
-	// What counts as a defect, by the model's label; "*" rules every other label.
+	// What counts as a defect, by the model's label; "*" applies to every other label.
 	Classes map[string]*ClassRule `protobuf:"bytes,13,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// By view; "*" stands for every other view. Empty where the recipe states none.
 	PxPerMm       map[string]float64 `protobuf:"bytes,14,rep,name=px_per_mm,json=pxPerMm,proto3" json:"px_per_mm,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
@@ -190,14 +190,14 @@ func (x *Recipe) GetRegions() []*Region {
 	return nil
 }
 
-// When one class of a model is a defect, and how bad.
+// Thresholds and severity for one class of a model.
 type ClassRule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Never called, kept as evidence.
 	Ignore bool `protobuf:"varint,1,opt,name=ignore,proto3" json:"ignore,omitempty"`
-	// Score from which a person must look.
+	// Minimum score for REVIEW.
 	ReviewAt float64 `protobuf:"fixed64,2,opt,name=review_at,json=reviewAt,proto3" json:"review_at,omitempty"`
-	// Score from which the part fails.
+	// Minimum score for FAIL.
 	RejectAt float64 `protobuf:"fixed64,3,opt,name=reject_at,json=rejectAt,proto3" json:"reject_at,omitempty"`
 	// The box's longer side must reach it; 0: any size.
 	MinSizePx float64 `protobuf:"fixed64,4,opt,name=min_size_px,json=minSizePx,proto3" json:"min_size_px,omitempty"`
@@ -208,7 +208,7 @@ type ClassRule struct {
 	Severity int32 `protobuf:"varint,7,opt,name=severity,proto3" json:"severity,omitempty"`
 	// The plant's defect code.
 	Code string `protobuf:"bytes,8,opt,name=code,proto3" json:"code,omitempty"`
-	// What people call it, by language tag: en, zh-CN.
+	// Display names, by language tag: en, zh-CN.
 	Labels        map[string]string `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -307,7 +307,7 @@ func (x *ClassRule) GetLabels() map[string]string {
 	return nil
 }
 
-// A polygon in pixels of the frame as it came.
+// A polygon in pixels of the original frame.
 type Region struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -315,7 +315,7 @@ type Region struct {
 	View string `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
 	// True: what lies wholly inside is not called. False: only what touches an include region is.
 	Exclude bool `protobuf:"varint,3,opt,name=exclude,proto3" json:"exclude,omitempty"`
-	// The unit of a part of several (a board of a panel) that lies here.
+	// The unit in this region, for a multi-unit part such as a panel of boards.
 	Unit          string   `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`
 	Polygon       []*Point `protobuf:"bytes,5,rep,name=polygon,proto3" json:"polygon,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -478,7 +478,7 @@ func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
 type ListRecipesResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Recipes []*Recipe              `protobuf:"bytes,1,rep,name=recipes,proto3" json:"recipes,omitempty"`
-	// What stands in the directory of recipes and is not taken, each with the reason and the next step.
+	// Rejected files in the recipe directory, each with reason and remedy.
 	Problems      []string `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

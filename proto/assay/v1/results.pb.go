@@ -23,7 +23,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Which side of the wall between line and simulation.
+// Whether a query returns simulated results.
 type Simulated int32
 
 const (
@@ -82,7 +82,7 @@ type Result struct {
 	Effective *Effect                `protobuf:"bytes,3,opt,name=effective,proto3" json:"effective,omitempty"`
 	Frame     *FrameInfo             `protobuf:"bytes,4,opt,name=frame,proto3" json:"frame,omitempty"`
 	Image     *ImageInfo             `protobuf:"bytes,5,opt,name=image,proto3" json:"image,omitempty"`
-	// In the order of recording; the first is what the desk recorded first.
+	// In the order of recording.
 	Judgements   []*Judgement           `protobuf:"bytes,6,rep,name=judgements,proto3" json:"judgements,omitempty"`
 	Announced    []*Announcement        `protobuf:"bytes,7,rep,name=announced,proto3" json:"announced,omitempty"`
 	Dispositions []*Disposition         `protobuf:"bytes,8,rep,name=dispositions,proto3" json:"dispositions,omitempty"`
@@ -227,7 +227,7 @@ func (x *Result) GetNumber() int64 {
 	return 0
 }
 
-// What the line said of the frame.
+// The frame's metadata.
 type FrameInfo struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	View       string                 `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
@@ -241,7 +241,7 @@ type FrameInfo struct {
 	CapturedAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=captured_at,json=capturedAt,proto3" json:"captured_at,omitempty"`
 	Encoder    *int64                 `protobuf:"varint,10,opt,name=encoder,proto3,oneof" json:"encoder,omitempty"`
 	Attempt    uint32                 `protobuf:"varint,11,opt,name=attempt,proto3" json:"attempt,omitempty"`
-	// As the camera stated it; absent where the recipe's budget held.
+	// As the camera stated it; absent where the recipe's budget applied.
 	Budget        *durationpb.Duration `protobuf:"bytes,12,opt,name=budget,proto3" json:"budget,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -370,11 +370,11 @@ type ImageInfo struct {
 	Height      uint32                 `protobuf:"varint,4,opt,name=height,proto3" json:"height,omitempty"`
 	Stride      uint32                 `protobuf:"varint,5,opt,name=stride,proto3" json:"stride,omitempty"`
 	Size        int64                  `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"`
-	// SHA-256 of the image's bytes, in hexadecimal: only of an image that is kept, or was until it was given up or lost.
+	// SHA-256 of the image's bytes, in hexadecimal. Set only if the image is or once was stored.
 	Sha256 string     `protobuf:"bytes,7,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	State  ImageState `protobuf:"varint,8,opt,name=state,proto3,enum=assay.v1.ImageState" json:"state,omitempty"`
-	// XXH128 (XXH3 with 128 bits) of the image's bytes, in hexadecimal, as xxhsum -H128 writes it. It tells whether the same
-	// key came with the same image and proves nothing against intent. Empty where no frame came.
+	// XXH128 (XXH3 with 128 bits) of the image's bytes, in hexadecimal, as xxhsum -H128 writes it. It detects a key that
+	// is reused for another image, but is not tamper-proof. Empty if no frame arrived.
 	Xxh128 string `protobuf:"bytes,9,opt,name=xxh128,proto3" json:"xxh128,omitempty"`
 	// The node that holds the file, where nodes share a database. Otherwise empty.
 	Node          string `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
@@ -482,7 +482,7 @@ func (x *ImageInfo) GetNode() string {
 	return ""
 }
 
-// A verdict that left for the line.
+// A verdict that was signalled to the line.
 type Announcement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Verdict       Verdict                `protobuf:"varint,1,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
@@ -551,30 +551,30 @@ func (x *Announcement) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
-// A person's word on a result. Of two on the same thing the one that was recorded later rules.
+// An operator's decision on a result. Of two with the same target, the one recorded later applies.
 type Disposition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of one called defect: real, false_call. Of a defect that nobody called: escape. Of the whole frame: judged_good,
-	// judged_bad, inconclusive. Of another word: withdrawn, which takes it back as if it had never been said.
+	// For a called defect: real, false_call. For a missed defect: escape. For the whole frame: judged_good, judged_bad,
+	// inconclusive. For another disposition: withdrawn, which cancels it.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Index into judgements, for real and false_call.
 	Judgement int32  `protobuf:"varint,2,opt,name=judgement,proto3" json:"judgement,omitempty"`
 	DefectId  int32  `protobuf:"varint,3,opt,name=defect_id,json=defectId,proto3" json:"defect_id,omitempty"`
 	Operator  string `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
 	Comment   string `protobuf:"bytes,5,opt,name=comment,proto3" json:"comment,omitempty"`
-	// When it was recorded, by the node's clock. It orders nothing.
+	// When it was recorded, by the node's clock. Not used for ordering.
 	At *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
-	// Made by who said it. Within a result one id is one word.
+	// Chosen by the client; unique within a result.
 	Id string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
-	// For withdrawn: the id of the word that it takes back.
+	// For withdrawn: the id of the cancelled disposition.
 	Of string `protobuf:"bytes,8,opt,name=of,proto3" json:"of,omitempty"`
-	// What the person says it is: a class of the recipe.
+	// The recipe class that the operator assigned.
 	Class string `protobuf:"bytes,9,opt,name=class,proto3" json:"class,omitempty"`
 	// The plant's code for it.
 	Code string `protobuf:"bytes,10,opt,name=code,proto3" json:"code,omitempty"`
-	// For escape: where it is. Absent where nobody drew it.
+	// For escape: the defect's location, if the operator marked it.
 	Box *Box `protobuf:"bytes,11,opt,name=box,proto3" json:"box,omitempty"`
-	// The person had not been shown what the model said.
+	// The operator had not seen the model's verdict.
 	Blind bool `protobuf:"varint,12,opt,name=blind,proto3" json:"blind,omitempty"`
 	// The revision of the result, or of its part, that the author saw; 0 where none was stated.
 	Revision      uint64 `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -703,10 +703,10 @@ func (x *Disposition) GetRevision() uint64 {
 	return 0
 }
 
-// A word that is to be recorded. Its fields are those of Disposition.
+// A disposition to be recorded. See Disposition for the fields.
 type Word struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 256 bytes, such as a random UUID. Required: by it a word that is sent again is one word.
+	// Required idempotency key of up to 256 bytes, such as a random UUID.
 	Id        string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Kind      string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	Judgement int32  `protobuf:"varint,3,opt,name=judgement,proto3" json:"judgement,omitempty"`
@@ -834,11 +834,11 @@ func (x *Word) GetRevision() uint64 {
 
 type DisposeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The result's.
+	// The result id.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// In the order in which they were said, 1 to 1000.
+	// 1 to 1000 dispositions, oldest first.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -897,7 +897,7 @@ func (x *DisposeRequest) GetWords() []*Word {
 
 type DisposeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As it is with the words. Its heatmaps have no picture.
+	// The updated result, without heatmap PNGs.
 	Result        *Result `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1005,7 +1005,8 @@ func (x *GetResultRequest) GetWithImage() bool {
 type GetResultResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Result *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	// The image's bytes as the camera sent them. Empty where they were not asked for, or are not there: result.image.state.
+	// The image's bytes as the camera sent them. Empty where they were not asked for, or are not there:
+	// result.image.state.
 	Image         []byte `protobuf:"bytes,2,opt,name=image,proto3" json:"image,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1055,7 +1056,7 @@ func (x *GetResultResponse) GetImage() []byte {
 	return nil
 }
 
-// Empty fields do not limit; all that are set must hold.
+// Empty fields match everything. All set fields must match.
 type ResultFilter struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Serial    string                 `protobuf:"bytes,1,opt,name=serial,proto3" json:"serial,omitempty"`
@@ -1079,10 +1080,10 @@ type ResultFilter struct {
 	From      *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=from,proto3" json:"from,omitempty"`
 	To        *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=to,proto3" json:"to,omitempty"`
 	Simulated Simulated              `protobuf:"varint,17,opt,name=simulated,proto3,enum=assay.v1.Simulated" json:"simulated,omitempty"`
-	// Only results on which a person has still to decide: nobody judged the whole frame, and a called defect has no word, or
-	// the verdict is neither PASS nor a person's.
+	// Only results that await review: the whole frame has no disposition, and either a called defect has none, or the
+	// verdict is neither PASS nor an operator's.
 	Open bool `protobuf:"varint,18,opt,name=open,proto3" json:"open,omitempty"`
-	// Only of these lines, beside `line`; empty means all.
+	// Restricts to these lines, in addition to `line`. Empty: all.
 	Lines         []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1440,7 +1441,7 @@ func (x *WatchResultsRequest) GetCursor() string {
 type WatchResultsResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Result *Result                `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	// Keep it: a watch that names it goes on after this result.
+	// Pass it in a new request to resume after this result.
 	Cursor        string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

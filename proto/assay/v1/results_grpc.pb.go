@@ -29,7 +29,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// What was recorded: the MES's and the operator's side of a node. In a cluster any node answers for all.
+// Frame results for the MES and for operators. In a cluster any node answers for all.
 type ResultServiceClient interface {
 	// One result by its id or by its frame key. NOT_FOUND when there is none.
 	GetResult(ctx context.Context, in *GetResultRequest, opts ...grpc.CallOption) (*GetResultResponse, error)
@@ -39,9 +39,9 @@ type ResultServiceClient interface {
 	// in the order of recording. A watcher that lags too far is ended with ABORTED and resumes with
 	// the last cursor that it has seen.
 	WatchResults(ctx context.Context, in *WatchResultsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResultsResponse], error)
-	// Records what a person says of a result: all words of the call, or none. NOT_FOUND when there is no such result,
-	// INVALID_ARGUMENT for a word that is none or names what is not there, ALREADY_EXISTS where the id of a word was used for
-	// another one, ABORTED for a stale one (see Word.revision). A call that is sent again changes nothing.
+	// Records operator dispositions on a result, atomically and idempotently. NOT_FOUND for an unknown result,
+	// INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different
+	// disposition, ABORTED for a stale one (see Word.revision).
 	Dispose(ctx context.Context, in *DisposeRequest, opts ...grpc.CallOption) (*DisposeResponse, error)
 }
 
@@ -106,7 +106,7 @@ func (c *resultServiceClient) Dispose(ctx context.Context, in *DisposeRequest, o
 // All implementations must embed UnimplementedResultServiceServer
 // for forward compatibility.
 //
-// What was recorded: the MES's and the operator's side of a node. In a cluster any node answers for all.
+// Frame results for the MES and for operators. In a cluster any node answers for all.
 type ResultServiceServer interface {
 	// One result by its id or by its frame key. NOT_FOUND when there is none.
 	GetResult(context.Context, *GetResultRequest) (*GetResultResponse, error)
@@ -116,9 +116,9 @@ type ResultServiceServer interface {
 	// in the order of recording. A watcher that lags too far is ended with ABORTED and resumes with
 	// the last cursor that it has seen.
 	WatchResults(*WatchResultsRequest, grpc.ServerStreamingServer[WatchResultsResponse]) error
-	// Records what a person says of a result: all words of the call, or none. NOT_FOUND when there is no such result,
-	// INVALID_ARGUMENT for a word that is none or names what is not there, ALREADY_EXISTS where the id of a word was used for
-	// another one, ABORTED for a stale one (see Word.revision). A call that is sent again changes nothing.
+	// Records operator dispositions on a result, atomically and idempotently. NOT_FOUND for an unknown result,
+	// INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different
+	// disposition, ABORTED for a stale one (see Word.revision).
 	Dispose(context.Context, *DisposeRequest) (*DisposeResponse, error)
 	mustEmbedUnimplementedResultServiceServer()
 }

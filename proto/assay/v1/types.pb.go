@@ -4,7 +4,7 @@
 // 	protoc        (unknown)
 // source: assay/v1/types.proto
 
-// The words of Assay on the wire. They mirror package inspection one to one; the zero value of every enum is the safe one.
+// Assay's core wire types. They mirror package inspection one to one; the zero value of every enum is the safe one.
 
 package assayv1
 
@@ -25,11 +25,12 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// What the line is told. A line must treat VERDICT_UNDETERMINED, and any number that it does not know, as not good.
+// The outcome of an inspection. A line must treat VERDICT_UNDETERMINED, and any number that it does not know, as not
+// good.
 type Verdict int32
 
 const (
-	// Nobody judged it. To a PLC: NG together with Error.
+	// Not judged. To a PLC: NG together with Error.
 	Verdict_VERDICT_UNDETERMINED Verdict = 0
 	Verdict_VERDICT_PASS         Verdict = 1
 	Verdict_VERDICT_REVIEW       Verdict = 2
@@ -79,19 +80,19 @@ func (Verdict) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{0}
 }
 
-// Who is behind a verdict.
+// The origin of a verdict.
 type Source int32
 
 const (
 	// The node could not judge in time, or at all.
 	Source_SOURCE_FALLBACK Source = 0
-	// A model ran to its end and the recipe ruled on what it saw.
+	// The recipe was applied to a model's output.
 	Source_SOURCE_MODEL Source = 1
 	// A rule decided without the model: image limits, poison, conflict.
 	Source_SOURCE_RULE Source = 2
 	// The camera's own fallback.
 	Source_SOURCE_CAMERA Source = 3
-	// A person.
+	// An operator's disposition.
 	Source_SOURCE_OPERATOR Source = 4
 )
 
@@ -249,7 +250,7 @@ func (ImageFormat) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{3}
 }
 
-// Where the bytes of an image are.
+// The storage state of an image.
 type ImageState int32
 
 const (
@@ -257,7 +258,7 @@ const (
 	ImageState_IMAGE_STATE_PENDING ImageState = 0
 	// On disk under its SHA-256.
 	ImageState_IMAGE_STATE_KEPT ImageState = 1
-	// Given up by rule: PASS not kept, back-pressure, retention.
+	// Discarded by policy: PASS not kept, back-pressure, retention.
 	ImageState_IMAGE_STATE_SHED ImageState = 2
 	// Should be there and is not.
 	ImageState_IMAGE_STATE_LOST ImageState = 3
@@ -306,7 +307,7 @@ func (ImageState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{4}
 }
 
-// Names one frame for ever. The same key always means the same picture.
+// Identifies one frame permanently. The same key always means the same image.
 type FrameKey struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
@@ -385,7 +386,7 @@ func (x *FrameKey) GetSeq() uint64 {
 	return 0
 }
 
-// A rectangle in pixels of the frame as it came (or in millimetres where the field says so).
+// A rectangle in pixels of the original frame (or in millimetres where the field says so).
 type Box struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	X1            float64                `protobuf:"fixed64,1,opt,name=x1,proto3" json:"x1,omitempty"`
@@ -454,7 +455,7 @@ func (x *Box) GetY2() float64 {
 	return 0
 }
 
-// A candidate on which the recipe has ruled.
+// A model's candidate after the recipe was applied.
 type Defect struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// From 1 within its judgement.
@@ -473,7 +474,7 @@ type Defect struct {
 	Unit   string `protobuf:"bytes,9,opt,name=unit,proto3" json:"unit,omitempty"`
 	// False: kept as evidence, not called.
 	Called bool `protobuf:"varint,10,opt,name=called,proto3" json:"called,omitempty"`
-	// What it alone asks for.
+	// The verdict that this defect alone would cause.
 	Verdict Verdict `protobuf:"varint,11,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// Absent where the model gives none.
 	Mask          *Mask `protobuf:"bytes,12,opt,name=mask,proto3" json:"mask,omitempty"`
@@ -657,14 +658,14 @@ func (x *Mask) GetCounts() string {
 	return ""
 }
 
-// How anomalous each place of an area of the frame is. Grey value g, 0 to 255, stands for the raw score
-// low + g / 255 * (high - low).
+// Anomaly scores for an area of the frame. Grey value g, 0 to 255, stands for the raw score low + g / 255 * (high -
+// low).
 type Heatmap struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 8-bit grey, at most 256 pixels a side. Its size is that of the model's map, not of the frame. Empty in answers, lists
-	// and watches: GetResult has it.
+	// 8-bit grey, at most 256 pixels a side. Its size is that of the model's map, not of the frame. Empty in answers,
+	// lists and watches: GetResult has it.
 	Png []byte `protobuf:"bytes,1,opt,name=png,proto3" json:"png,omitempty"`
-	// What of the frame it covers; it may reach over the frame's edge by part of a pixel of its own.
+	// The area of the frame that it covers. It may exceed the frame by a fraction of a heatmap pixel.
 	Area          *Box    `protobuf:"bytes,2,opt,name=area,proto3" json:"area,omitempty"`
 	Low           float64 `protobuf:"fixed64,3,opt,name=low,proto3" json:"low,omitempty"`
 	High          float64 `protobuf:"fixed64,4,opt,name=high,proto3" json:"high,omitempty"`
@@ -730,7 +731,7 @@ func (x *Heatmap) GetHigh() float64 {
 	return 0
 }
 
-// What was measured on the decoded picture.
+// Measurements of the decoded image.
 type ImageFacts struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Width  int32                  `protobuf:"varint,1,opt,name=width,proto3" json:"width,omitempty"`
@@ -1007,13 +1008,14 @@ func (x *ModelRef) GetDigest() string {
 	return ""
 }
 
-// The recipe revision that ruled.
+// The recipe revision that was applied.
 type RecipeRef struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Counted by each node for itself; the digest is the same everywhere. -1: the node that answers never had that recipe.
+	// Counted by each node for itself; the digest is the same everywhere. -1: the node that answers never had that
+	// recipe.
 	Revision int32 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// SHA-256 over YAML and template pictures, hexadecimal.
+	// SHA-256 over YAML and template images, hexadecimal.
 	Digest        string `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1070,15 +1072,15 @@ func (x *RecipeRef) GetDigest() string {
 	return ""
 }
 
-// What one inspector said of a frame.
+// One inspector's assessment of a frame.
 type Judgement struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Role    Role                   `protobuf:"varint,1,opt,name=role,proto3,enum=assay.v1.Role" json:"role,omitempty"`
 	Verdict Verdict                `protobuf:"varint,2,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	Source  Source                 `protobuf:"varint,3,opt,name=source,proto3,enum=assay.v1.Source" json:"source,omitempty"`
-	// One word in capitals, such as DEFECT or DEADLINE; empty for a plain PASS.
+	// An upper-case code, such as DEFECT or DEADLINE; empty for a plain PASS.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// One sentence for a person.
+	// Human-readable.
 	Detail  string                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
 	Defects []*Defect              `protobuf:"bytes,6,rep,name=defects,proto3" json:"defects,omitempty"`
 	Facts   *ImageFacts            `protobuf:"bytes,7,opt,name=facts,proto3" json:"facts,omitempty"`

@@ -38,9 +38,9 @@ func (s *Server) setSerial(ctx context.Context, r *assayv1.SetSerialRequest, fro
 	}
 	p, err := s.deps.Parts.SetSerial(ctx, id, serial)
 	if err != nil {
-		return nil, err // it says which part
+		return nil, err // it already names the part
 	}
-	s.log.InfoContext(ctx, "a part has its serial", "part", string(p.ID), "serial", serial, "peer", from)
+	s.log.InfoContext(ctx, "a serial was bound to a part", "part", string(p.ID), "serial", serial, "peer", from)
 	return &assayv1.SetSerialResponse{Part: proto.FromPart(p)}, nil
 }
 
@@ -49,11 +49,11 @@ func (s *Server) disposePart(ctx context.Context, r *assayv1.DisposePartRequest)
 	if err := validID(id); err != nil {
 		return nil, err
 	}
-	words, err := wordsOf(ctx, r.GetOperator(), r.GetWords())
+	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetWords())
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.deps.Parts.DisposePart(ctx, id, words...)
+	p, err := s.deps.Parts.DisposePart(ctx, id, dispositions...)
 	if err != nil {
 		return nil, err // as above
 	}

@@ -1,6 +1,6 @@
-// Package picture reads pictures as people see them, upright, for programs that are built without OpenCV. What a node
-// makes of them is the node's to say.
-package picture
+// Package imagefile decodes images in their display orientation, for programs built without OpenCV. Nodes use their own
+// decoder.
+package imagefile
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 	"image"
 	"image/color"
 	"image/draw"
-	_ "image/jpeg" // a form of pictures
+	_ "image/jpeg" // a form of images
 	_ "image/png"  // another
 	"io"
 	"os"
@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// headerBytes is what of a file is read for its size: more than cameras write before the pixels.
+// headerBytes is how much of a file is read to find its size. It covers any camera's metadata.
 const headerBytes = 1 << 20
 
 // maxPixels bounds what Decode allocates for a header. It is four times what a node takes by default.
@@ -49,7 +49,7 @@ func Size(file string) (image.Point, error) {
 	return im.Bounds().Size(), nil
 }
 
-// Decode reads a picture file as it stands upright. lossy: its values are not exact.
+// Decode reads an image file and applies its orientation. lossy: its values are not exact.
 func Decode(data []byte) (im image.Image, lossy bool, err error) {
 	kind := formats.KindOf(data)
 	if kind != formats.JPEG && kind != formats.PNG {

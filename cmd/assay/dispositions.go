@@ -11,8 +11,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// wordTable prints what people said of a result, in their order. A word that was taken back is shown, and marked.
-func (a *app) wordTable(result *assayv1.Result) error {
+// dispositionTable prints a result's dispositions in order, and marks withdrawn ones.
+func (a *app) dispositionTable(result *assayv1.Result) error {
 	r := proto.ToResult(result)
 	if len(r.Dispositions) == 0 {
 		return nil
@@ -21,20 +21,20 @@ func (a *app) wordTable(result *assayv1.Result) error {
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
 		standing[d.ID] = true
 	}
-	fmt.Fprintln(a.Out, "\nWords:")
-	return a.Table("  AT\tBY\tWORD\tOF\tCOMMENT", func(w io.Writer) {
+	fmt.Fprintln(a.Out, "\nDispositions:")
+	return a.Table("  AT\tBY\tDISPOSITION\tTARGET\tCOMMENT", func(w io.Writer) {
 		for _, d := range r.Dispositions {
 			kind := string(d.Kind)
 			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
 				kind += " (withdrawn)"
 			}
-			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", d.At.Local().Format(time.DateTime), cli.Plain(d.Operator), cli.Plain(kind), cli.Plain(objectOf(r, d)), cli.OneLine(cli.Dash(d.Comment)))
+			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", d.At.Local().Format(time.DateTime), cli.Plain(d.Operator), cli.Plain(kind), cli.Plain(targetOf(r, d)), cli.OneLine(cli.Dash(d.Comment)))
 		}
 	})
 }
 
-// objectOf says what a word speaks of.
-func objectOf(r inspection.Result, d inspection.Disposition) string {
+// targetOf describes the target of a disposition.
+func targetOf(r inspection.Result, d inspection.Disposition) string {
 	switch d.Kind {
 	case inspection.RealDefect, inspection.FalseCall:
 		class := d.Class
@@ -54,7 +54,7 @@ func objectOf(r inspection.Result, d inspection.Disposition) string {
 	case inspection.Withdrawn:
 		for _, w := range r.Dispositions {
 			if w.ID == d.Of {
-				return string(w.Kind) + ", " + objectOf(r, w)
+				return string(w.Kind) + ", " + targetOf(r, w)
 			}
 		}
 	case inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:

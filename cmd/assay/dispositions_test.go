@@ -26,13 +26,13 @@ func TestWordsAreShown(t *testing.T) {
 	if err := (&app{cli.App{Out: &out}}).describeResult(proto.FromResult(r)); err != nil {
 		t.Fatal(err)
 	}
-	_, words, _ := strings.Cut(out.String(), "Words:\n")
+	_, words, _ := strings.Cut(out.String(), "Dispositions:\n")
 	var got []string
 	for line := range strings.Lines(words) {
 		got = append(got, strings.Join(strings.Fields(line), " "))
 	}
 	want := []string{
-		"AT BY WORD OF COMMENT",
+		"AT BY DISPOSITION TARGET COMMENT",
 		"2026-11-22 08:00:00 Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
 		"2026-11-22 08:00:00 Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
 		"2026-11-22 08:00:00 " + `"\x1b[31mAnn" escape a missed defect, spur at ` + boxOf(proto.FromBox(r.Dispositions[2].Box), 1) + " px -",

@@ -11,16 +11,15 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// From... functions make messages of the words of package inspection, To... functions make words of messages. The enums
-// have the same numbers on both sides (a test says so); a number that this side does not know becomes zero, the safe
-// value.
+// From... functions convert types of package inspection to messages, and To... functions convert back. Enums have the
+// same numbers on both sides, which a test checks. An unknown number becomes zero, the safe value.
 
 // FromVerdict returns the wire's verdict.
 func FromVerdict(v inspection.Verdict) assayv1.Verdict {
 	return known(assayv1.Verdict(v), assayv1.Verdict_name)
 }
 
-// ToVerdict returns UNDETERMINED for a number that is no verdict.
+// ToVerdict returns UNDETERMINED for an unknown number.
 func ToVerdict(v assayv1.Verdict) inspection.Verdict {
 	return inspection.Verdict(known(v, assayv1.Verdict_name))
 }
@@ -30,7 +29,7 @@ func FromSource(s inspection.Source) assayv1.Source {
 	return known(assayv1.Source(s), assayv1.Source_name)
 }
 
-// ToSource returns SourceFallback, nobody judged, for a number that is no source.
+// ToSource returns SourceFallback for an unknown number.
 func ToSource(s assayv1.Source) inspection.Source {
 	return inspection.Source(known(s, assayv1.Source_name))
 }
@@ -38,7 +37,7 @@ func ToSource(s assayv1.Source) inspection.Source {
 // FromRole returns the wire's role.
 func FromRole(r inspection.Role) assayv1.Role { return known(assayv1.Role(r), assayv1.Role_name) }
 
-// ToRole returns RolePrimary, a role that counts, for a number that is no role.
+// ToRole returns RolePrimary, a role that counts, for an unknown number.
 func ToRole(r assayv1.Role) inspection.Role { return inspection.Role(known(r, assayv1.Role_name)) }
 
 // FromImageFormat returns the wire's image format.
@@ -46,7 +45,7 @@ func FromImageFormat(f inspection.ImageFormat) assayv1.ImageFormat {
 	return known(assayv1.ImageFormat(f), assayv1.ImageFormat_name)
 }
 
-// ToImageFormat returns FormatUnknown, which is refused, for a number that is no format.
+// ToImageFormat returns FormatUnknown, which is refused, for an unknown number.
 func ToImageFormat(f assayv1.ImageFormat) inspection.ImageFormat {
 	return inspection.ImageFormat(known(f, assayv1.ImageFormat_name))
 }
@@ -56,7 +55,7 @@ func FromImageState(s inspection.ImageState) assayv1.ImageState {
 	return known(assayv1.ImageState(s), assayv1.ImageState_name)
 }
 
-// ToImageState returns ImagePending for a number that is no state.
+// ToImageState returns ImagePending for an unknown number.
 func ToImageState(s assayv1.ImageState) inspection.ImageState {
 	return inspection.ImageState(known(s, assayv1.ImageState_name))
 }
@@ -101,11 +100,10 @@ func ToDuration(d *durationpb.Duration) time.Duration {
 	return d.AsDuration()
 }
 
-// noTimeLeft is what a budget that was used up on the way becomes: an inspection.Frame's zero means the recipe's
-// budget.
+// noTimeLeft represents an exhausted budget, because zero in an inspection.Frame means the recipe's budget.
 const noTimeLeft = time.Nanosecond
 
-// toBudget tells a budget that is used up from one that was not stated.
+// toBudget distinguishes an exhausted budget from an absent one.
 func toBudget(d *durationpb.Duration) time.Duration {
 	if d == nil {
 		return 0
@@ -113,7 +111,6 @@ func toBudget(d *durationpb.Duration) time.Duration {
 	return max(ToDuration(d), noTimeLeft)
 }
 
-// Sizes are int here and 32 bits on the wire. What does not fit is not a size that anything has; it becomes the
-// largest.
+// Sizes are int here and 32 bits on the wire. Values out of range are clamped.
 func fromSize(n int) uint32 { return uint32(min(max(n, 0), math.MaxUint32)) }
 func fromInt(n int) int32   { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }

@@ -1,0 +1,95 @@
+package inspection
+
+import (
+	"io"
+	"time"
+)
+
+// RecipeStatus is a recipe and its state on this node.
+type RecipeStatus struct {
+	Recipe *Recipe
+	Model  ModelRef // what its selector names now
+	Ready  bool     // its model is warm: frames are judged
+	// its first model is loading; a recipe that is neither ready nor loading needs attention, see Message
+	Loading  bool
+	Message  string // why it is not ready, or why a newer file was rejected
+	Imported time.Time
+}
+
+// ModelState is the load state of a model version.
+type ModelState uint8
+
+// The states, numbered as on the wire.
+const (
+	ModelUnspecified ModelState = iota
+	ModelUnloaded
+	ModelLoading
+	ModelReady
+	ModelFailed
+)
+
+// ModelStatus is a model version and its state on this node.
+type ModelStatus struct {
+	Ref             ModelRef
+	Task            string // detect, classify, anomaly, segment
+	Description     string
+	Labels          []string
+	Inputs          []ModelInput
+	Decoder         string
+	BatchSizes      []int
+	Active          bool
+	State           ModelState
+	Message         string   // why it failed, or which execution provider fell back and why
+	Provider        string   // what it runs on: cpu, cuda:0, ...
+	ProvidersWanted []string // what the manifest asked for, in order
+}
+
+// ModelInput is one input tensor of a model.
+type ModelInput struct {
+	Name, Layout, Type      string // Layout: NCHW or NHWC; Type: float32 or uint8
+	Width, Height, Channels int
+}
+
+// ModelProfile is the measured performance and execution plan of a model version on this node.
+type ModelProfile struct {
+	Model      ModelRef
+	Device     string
+	Surface    []ProfilePoint
+	Throughput ProfilePoint
+	Idle       *ProfilePoint // nil: a single frame on an idle node runs like any other
+	Measured   time.Time
+	Took       time.Duration
+	Cached     bool // from an earlier start
+	Complete   bool
+	Loaded     bool // loaded with a plan; the fields below are valid
+	Waits      bool // the chosen plan takes effect when the model is next loaded
+	DriftRatio float64
+	Drifted    bool
+	Narrow     RunEstimate // single-threaded runs
+	Wide       RunEstimate // runs with intra-op parallelism
+	Refused    []string    // graphs that were not measured, each with the reason and the remedy
+}
+
+// ProfilePoint is one execution configuration and its measured run time.
+type ProfilePoint struct {
+	Variant                 string
+	Threads, Callers, Batch int
+	Median, P99             time.Duration
+	Rate                    float64 // samples per second of all callers
+	Runs                    int
+}
+
+// RunEstimate summarises observed run times.
+type RunEstimate struct {
+	Runs      int
+	Mean, P99 time.Duration
+}
+
+// ModelUpload receives the files of a model version in sequence, each started by File. Close must be called, and
+// discards an uncommitted upload.
+type ModelUpload interface {
+	io.Writer
+	File(name string, size int64, sha256 string) error
+	Commit() (ref ModelRef, existed bool, err error)
+	Close() error
+}

@@ -1,0 +1,77 @@
+package inspection
+
+import "time"
+
+// NodeStatus is the node's current state. The server adds name, uptime, streams and frames in flight.
+type NodeStatus struct {
+	Version        string
+	Ready          bool     // accepted frames are judged and recorded
+	Reasons        []string // why not ready
+	Warnings       []string // deviations from the configuration, each with its remedy
+	Storage        StorageStatus
+	Frames         map[string]uint64 // since start, by outcome: pass, fail, review, undetermined
+	DeadlineMisses uint64
+	Libraries      map[string]string // version by name
+}
+
+// StorageStatus describes the data directory. Sizes are in bytes.
+type StorageStatus struct {
+	Directory   string
+	Free, Used  uint64
+	ImageBudget uint64
+	ImageBytes  uint64
+	Images      map[string]uint64 // by image state
+	Results     uint64
+	DaysLeft    *float64 // until the budget is used; nil when that cannot be estimated yet
+	Full        bool     // nothing can be recorded now
+}
+
+// RecordingStatus reports whether a node can record. Cameras choose a node by it; see Welcome in inspection.proto.
+type RecordingStatus struct{ DiskFailing, DatabaseAway bool }
+
+// MemberStatus is a node of the cluster.
+type MemberStatus struct {
+	Name, Version string
+	GRPC, HTTP    string // advertised host:port
+	Verified      bool   // authenticated as a node; only then do cameras get its address
+	Draining      bool   // accepts no new work
+	Load          Load
+	Heard         time.Time // when Load came; zero: never
+}
+
+// JoinSecrets holds the secrets and settings that a joining node receives.
+type JoinSecrets struct {
+	CA      []byte   // with its private key, as PEM
+	Keys    []byte   // contents of the gossip key file
+	Cluster string   // its name
+	Join    []string // host:port of gossip
+
+	RecordURL      string // of the shared database
+	RecordPassword []byte // contents of the password file
+}
+
+// WebhookStatus is the delivery state of one webhook.
+type WebhookStatus struct {
+	Name, URL    string
+	Behind       int       // parts not yet delivered
+	FailingSince time.Time // zero while deliveries succeed
+	LastError    string
+	Refused      int // part revisions that the receiver rejected
+	Latest       []RefusedPart
+}
+
+// RefusedPart is a part revision that a receiver rejected.
+type RefusedPart struct {
+	Part     ResultID
+	Revision uint64
+	Error    string
+	At       time.Time
+}
+
+// Load is how busy a node's engine is. In a cluster each node gossips its own once a second.
+type Load struct {
+	Waiting  int           // queued samples; a tiled frame is several
+	InFlight int           // frames running or queued, including those from peers
+	Threads  int           // native threads that decode or infer
+	Wait     time.Duration // queue time of a frame that arrives now; zero until a run was measured
+}
