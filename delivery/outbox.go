@@ -25,10 +25,10 @@ type Store interface {
 	AcquireConsumer(ctx context.Context, name, settings string, ttl time.Duration) (store.Consumer, store.ConsumerLease, error)
 	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
 	RewindConsumer(ctx context.Context, name string, cursor uint64) error
-	SetAside(ctx context.Context, a store.SetAside) error
-	SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) ([]store.SetAside, error)
-	ClearSetAside(ctx context.Context, a store.SetAside) error
-	Refused(ctx context.Context, consumer string) (n int, latest []store.SetAside, err error)
+	SetAside(ctx context.Context, a inspection.RefusedPart) error
+	SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) ([]inspection.RefusedPart, error)
+	ClearSetAside(ctx context.Context, a inspection.RefusedPart) error
+	Refused(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
 	EventsAfter(ctx context.Context, cursor uint64) (int, error)
 	CursorAt(ctx context.Context, from time.Time) (uint64, error)
 }
@@ -107,20 +107,14 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 	return warnings
 }
 
-// Delivery is the progress of one consumer.
-type Delivery struct {
-	store.Consumer
-	URL     string // without path and query
-	Behind  int    // undelivered parts, including those that the filter excludes
-	Refused int    // parts that are set aside
-	Latest  []store.SetAside
-}
-
 // Deliveries returns the progress of each consumer.
-func (o *Outbox) Deliveries(ctx context.Context) (all []Delivery, err error) {
+func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.WebhookStatus, err error) {
 	for _, c := range o.consumers {
-		d := Delivery{Consumer: c.state(), URL: c.redactedURL()}
-		if d.Behind, err = o.store.EventsAfter(ctx, d.Cursor); err != nil {
+		state := c.state()
+		d := inspection.WebhookStatus{
+			Name: state.Name, URL: c.redactedURL(), FailingSince: state.FailingSince, LastError: state.LastError,
+		}
+		if d.Behind, err = o.store.EventsAfter(ctx, state.Cursor); err != nil {
 			return nil, err
 		}
 		if d.Refused, d.Latest, err = o.store.Refused(ctx, c.Name); err != nil {

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/store"
 )
 
 const (
@@ -131,7 +130,7 @@ func (w *window) round(ctx context.Context) error {
 		case m.othersAccepted && m.failures >= minFailures:
 			w.log.Warn("a webhook refuses a part and accepts others: it is set aside and tried again",
 				"part", m.part.ID, "serial", m.part.Serial, "error", m.err)
-			aside := store.SetAside{Consumer: w.Name, Part: m.part.ID, Revision: m.part.Revision, Error: m.err.Error(), At: time.Now()}
+			aside := inspection.RefusedPart{Consumer: w.Name, Part: m.part.ID, Revision: m.part.Revision, Error: m.err.Error(), At: time.Now()}
 			if err := w.store.SetAside(ctx, aside); err != nil {
 				return err
 			}

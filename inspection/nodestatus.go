@@ -52,16 +52,18 @@ type JoinSecrets struct {
 
 // WebhookStatus is the delivery state of one webhook.
 type WebhookStatus struct {
-	Name, URL    string
-	Behind       int       // parts not yet delivered
+	Name         string
+	URL          string    // without path and query
+	Behind       int       // undelivered parts, including those that the filter excludes
 	FailingSince time.Time // zero while deliveries succeed
 	LastError    string
-	Refused      int // part revisions that the receiver rejected
+	Refused      int // rejected parts that are set aside for retries
 	Latest       []RefusedPart
 }
 
-// RefusedPart is a part revision that a receiver rejected.
+// RefusedPart is a dead-letter entry: a revision of a part that a receiver rejected.
 type RefusedPart struct {
+	Consumer string // the webhook's name
 	Part     ResultID
 	Revision uint64
 	Error    string

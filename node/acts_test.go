@@ -18,7 +18,7 @@ import (
 func TestAnActivationHoldsAtAllNodes(t *testing.T) {
 	nodes := together(t, "a", "b")
 	a, b := nodes[0], nodes[1]
-	judgesBy := func(h *house, version string) {
+	judgesBy := func(h *testNode, version string) {
 		t.Helper()
 		nodetest.Until(t, "the node judges by version "+version, func() error {
 			if r := h.recipe(boards); r.GetModel().GetVersion() != version || r.GetReady() != (version != "") {

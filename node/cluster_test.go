@@ -168,10 +168,10 @@ func TestAJobOrderHoldsAtAllNodes(t *testing.T) {
 }
 
 // together is a cluster of nodes that judge boards.
-func together(t *testing.T, names ...string) []*house {
+func together(t *testing.T, names ...string) []*testNode {
 	t.Helper()
 	seed := freeAddress(t)
-	var all []*house
+	var all []*testNode
 	for i, name := range names {
 		h := prepare(t, func(c *node.Config) {
 			inCluster(t, name, seed)(c)
@@ -245,9 +245,9 @@ func TestAFrameOnTwoNodesIsOneResult(t *testing.T) {
 
 // What a browser gets of a result is the same at every node: the bytes, a part of them, and by what it knows that
 // nothing changed.
-func TestPicturesAreTheSameAtEveryNode(t *testing.T) {
+func TestImagesAreTheSameAtEveryNode(t *testing.T) {
 	seed := freeAddress(t)
-	a := evidenceHouse(t, "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
+	a := evidenceNode(t, "anomaly", "output: {decoder: anomaly, tensors: {map: anomaly_map, score: pred_score}}\nlabels: [anomaly]",
 		inCluster(t, "a", seed), func(c *node.Config) { c.Listen.Cluster = seed })
 	b := nodetest.Start(t, inCluster(t, "b", seed))
 	waitMembers(t, b, "a")

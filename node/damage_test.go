@@ -25,7 +25,7 @@ type damaged struct {
 
 // damagedFrames are pictures of good boards: whoever judged what is left of one, or the picture before it, would say
 // PASS.
-func damagedFrames(h *house) []damaged {
+func damagedFrames(h *testNode) []damaged {
 	var all []damaged
 	add := func(name string, f inspection.Frame, reason inspection.Reason) {
 		all = append(all, damaged{name, f, reason})
@@ -78,7 +78,7 @@ func jpegBomb(data []byte) []byte {
 	return out
 }
 
-func TestDamagedPicturesAreNeverPassed(t *testing.T) {
+func TestDamagedImagesAreNeverPassed(t *testing.T) {
 	h := open(t, nil)
 	s := h.camera("cam-1", nil)
 	whole := [2]inspection.Frame{h.board(h.good(), inspection.FormatJPEG), h.board(h.bad(), inspection.FormatJPEG)}
@@ -120,7 +120,7 @@ func TestDamagedPicturesAreNeverPassed(t *testing.T) {
 	}
 }
 
-func checkRefused(t *testing.T, h *house, d damaged, o camera.Outcome) {
+func checkRefused(t *testing.T, h *testNode, d damaged, o camera.Outcome) {
 	t.Helper()
 	if o.Verdict != inspection.Undetermined || o.Reason != d.reason || o.Answer.Judgement.Detail == "" {
 		t.Errorf("%s: %v, reason %q, detail %q; want UNDETERMINED, %s and why", d.name, o.Verdict, o.Reason, o.Answer.Judgement.Detail, d.reason)

@@ -8,14 +8,12 @@ import (
 	"os"
 	"reflect"
 	"strings"
-	"time"
 
 	"github.com/knadh/koanf/parsers/yaml"
 
 	"github.com/assay-vision/assay/delivery"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
-	"github.com/assay-vision/assay/server"
 )
 
 // DeliveryConfig configures notifications about parts.
@@ -115,27 +113,4 @@ func (n *Node) openDelivery(ctx context.Context) error {
 	}
 	n.outbox = outbox
 	return nil
-}
-
-// deliveries implements server.Deliveries.
-type deliveries struct{ *delivery.Outbox }
-
-var _ server.Deliveries = deliveries{}
-
-// Deliveries implements server.Deliveries.
-func (d deliveries) Deliveries(ctx context.Context) ([]inspection.WebhookStatus, error) {
-	all, err := d.Outbox.Deliveries(ctx)
-	out := make([]inspection.WebhookStatus, len(all))
-	for i, d := range all {
-		out[i] = inspection.WebhookStatus{Name: d.Name, URL: d.URL, Behind: d.Behind, FailingSince: d.FailingSince, LastError: d.LastError, Refused: d.Refused}
-		for _, a := range d.Latest {
-			out[i].Latest = append(out[i].Latest, inspection.RefusedPart{Part: a.Part, Revision: a.Revision, Error: a.Error, At: a.At})
-		}
-	}
-	return out, err
-}
-
-// Replay implements server.Deliveries.
-func (d deliveries) Replay(ctx context.Context, name string, from time.Time) error {
-	return d.Outbox.Replay(ctx, name, from)
 }

@@ -40,7 +40,7 @@ func TestARepeatIsAnsweredFromTheRecord(t *testing.T) {
 	}
 }
 
-func TestAnotherPictureUnderTheSameKeyIsAConflict(t *testing.T) {
+func TestAnotherImageUnderTheSameKeyIsAConflict(t *testing.T) {
 	h := open(t, nil)
 	good := h.board(h.good(), inspection.FormatPNG)
 	c := h.raw("cam-1", session)

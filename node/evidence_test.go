@@ -18,8 +18,8 @@ import (
 // The area filter keeps the spot's edges sharp: each pixel of the input is the mean of 4x4 pixels of the picture.
 const evidenceInput = "inputs: [{name: x, layout: NCHW, width: 32, height: 16, color: gray, resize: stretch, interpolation: area, scale: 0.00392156862745098}]\nbatch_sizes: [1, 2]\n"
 
-// evidenceHouse is a node whose recipe judges by the tiny graph of a task.
-func evidenceHouse(t *testing.T, task, output string, changes ...func(*node.Config)) *house {
+// evidenceNode is a node whose recipe judges by the tiny graph of a task.
+func evidenceNode(t *testing.T, task, output string, changes ...func(*node.Config)) *testNode {
 	t.Helper()
 	graph := readFile(t, filepath.Join("testdata/evidence", task+".onnx"))
 	manifest := "task: " + task + "\n" + evidenceInput + output + "\n"
@@ -90,7 +90,7 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := evidenceHouse(t, c.task, c.output)
+			h := evidenceNode(t, c.task, c.output)
 			s := h.camera("cam-1", nil)
 			o := h.judge(s, dark(t, true))
 			r := h.get(o.Answer.ID)
@@ -121,7 +121,7 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 
 // checkHeatmap checks that a result has its heatmap, over gRPC and over HTTP, and that answers and lists have all of it
 // but the picture; or that there is none.
-func (h *house) checkHeatmap(want bool, answered inspection.Judgement, r inspection.Result) {
+func (h *testNode) checkHeatmap(want bool, answered inspection.Judgement, r inspection.Result) {
 	h.t.Helper()
 	listed := h.list(inspection.Query{})
 	if len(listed) != 1 {

@@ -32,7 +32,7 @@ type told struct {
 }
 
 // streamBoards sends n boards of two lots as a camera program does, and checks what came back for each.
-func streamBoards(t *testing.T, h *house, n int) []told {
+func streamBoards(t *testing.T, h *testNode, n int) []told {
 	t.Helper()
 	s := h.camera("cam-1", nil)
 	var all []told
@@ -96,7 +96,7 @@ func checkTruth(t *testing.T, all []told) {
 	}
 }
 
-func checkRecorded(t *testing.T, h *house, all []told) {
+func checkRecorded(t *testing.T, h *testNode, all []told) {
 	in := h.recipe(boards)
 	for _, f := range all {
 		o := f.outcome
@@ -130,7 +130,7 @@ func checkRecorded(t *testing.T, h *house, all []told) {
 }
 
 // checkFilters compares every filter with the same question asked of what the camera was told.
-func checkFilters(t *testing.T, h *house, all []told) {
+func checkFilters(t *testing.T, h *testNode, all []told) {
 	one := all[3].outcome
 	received := h.get(one.Answer.ID).Received
 	everything := h.list(inspection.Query{})
@@ -182,7 +182,7 @@ func checkFilters(t *testing.T, h *house, all []told) {
 	}
 }
 
-func checkPages(t *testing.T, h *house, all []told) {
+func checkPages(t *testing.T, h *testNode, all []told) {
 	down := h.list(inspection.Query{Limit: 5})
 	up := h.list(inspection.Query{Limit: 7, Ascending: true})
 	slices.Reverse(up)
@@ -205,7 +205,7 @@ func checkPages(t *testing.T, h *house, all []told) {
 }
 
 // checkWatch sees all from the beginning, resumes in the middle, and then sees what is new.
-func checkWatch(t *testing.T, h *house, all []told) {
+func checkWatch(t *testing.T, h *testNode, all []told) {
 	first := watch(t, h, "0", len(all))
 	middle := len(all) / 3
 	resumed := watch(t, h, first[middle].GetCursor(), len(all)-middle-1)
@@ -240,7 +240,7 @@ func receive(stream interface {
 }
 
 // watch takes n changes after a cursor, then hangs up.
-func watch(t *testing.T, h *house, cursor string, n int) []*assayv1.WatchResultsResponse {
+func watch(t *testing.T, h *testNode, cursor string, n int) []*assayv1.WatchResultsResponse {
 	t.Helper()
 	ctx, cancel := context.WithCancel(h.ctx())
 	defer cancel()
@@ -260,7 +260,7 @@ func watch(t *testing.T, h *house, cursor string, n int) []*assayv1.WatchResults
 }
 
 // checkImages fetches what the camera sent.
-func checkImages(t *testing.T, h *house, all []told) {
+func checkImages(t *testing.T, h *testNode, all []told) {
 	for _, f := range all {
 		path := "/v1/results/" + string(f.outcome.Answer.ID) + "/image"
 		nodetest.Until(t, "the image is kept", func() error {

@@ -54,7 +54,7 @@ func shipped(t *testing.T) (graph, manifest []byte) {
 }
 
 // model asks how a model stands.
-func (h *house) model(name string) *assayv1.Model {
+func (h *testNode) model(name string) *assayv1.Model {
 	h.t.Helper()
 	resp, err := assayv1.NewModelServiceClient(h.Conn()).ListModels(h.ctx(), &assayv1.ListModelsRequest{})
 	if err != nil {
@@ -70,7 +70,7 @@ func (h *house) model(name string) *assayv1.Model {
 }
 
 // settle waits until the node has done what it can for its recipes.
-func (h *house) settle() nodetest.Readiness {
+func (h *testNode) settle() nodetest.Readiness {
 	h.t.Helper()
 	var r nodetest.Readiness
 	nodetest.Until(h.t, "no recipe is on its way", func() error {
@@ -83,7 +83,7 @@ func (h *house) settle() nodetest.Readiness {
 }
 
 // boardsOn is a node whose recipe boards names a model of its own repository.
-func boardsOn(t *testing.T, dir, model string, change func(*node.Config)) *house {
+func boardsOn(t *testing.T, dir, model string, change func(*node.Config)) *testNode {
 	t.Helper()
 	h := prepare(t, func(c *node.Config) {
 		c.Models.Dir = dir
@@ -187,7 +187,7 @@ func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
 	}
 }
 
-func (h *house) sound() error {
+func (h *testNode) sound() error {
 	resp, err := assayv1.NewRecipeServiceClient(h.Conn()).GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: "sound"})
 	if err == nil && !resp.GetRecipe().GetReady() {
 		err = errors.New(resp.GetRecipe().GetMessage())
@@ -253,7 +253,7 @@ func TestForeignModelsAreServedByManifestAndRecipe(t *testing.T) {
 }
 
 // foreign is a node with one of the example models beside its recipe, as docs/models.md says to lay them out.
-func foreign(t *testing.T, model string, ref reference) *house {
+func foreign(t *testing.T, model string, ref reference) *testNode {
 	t.Helper()
 	root := os.Getenv("INSPECTION_DATA")
 	if root == "" {

@@ -22,7 +22,7 @@ import (
 )
 
 // What an operator's dashboards and alarms stand on is there, has its type, and counts.
-func TestMetricsTellTheLinesStory(t *testing.T) {
+func TestMetricsMatchTheResults(t *testing.T) {
 	h := open(t, nil)
 	s := h.camera("cam-1", nil)
 	h.judge(s, h.board(h.good(), inspection.FormatPNG))

@@ -15,7 +15,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func (h *house) profile(measure bool) *assayv1.ProfileModelResponse {
+func (h *testNode) profile(measure bool) *assayv1.ProfileModelResponse {
 	h.t.Helper()
 	p, err := assayv1.NewModelServiceClient(h.Conn()).ProfileModel(h.ctx(), &assayv1.ProfileModelRequest{Name: "pcb-pair", Measure: measure})
 	if err != nil {

@@ -31,7 +31,7 @@ func edited(rejectAt string) string {
 var broken = strings.Replace(nodetest.BoardRecipe(boards), "report_at: 0.05", "report_at: 5", 1)
 
 // inForce waits until a revision is in force.
-func (h *house) inForce(revision int32) *assayv1.Recipe {
+func (h *testNode) inForce(revision int32) *assayv1.Recipe {
 	h.t.Helper()
 	var r *assayv1.Recipe
 	nodetest.Until(h.t, fmt.Sprintf("revision %d is in force", revision), func() error {
@@ -227,7 +227,7 @@ func TestARemovedRecipeIsGoneAfterARestart(t *testing.T) {
 	})
 }
 
-func (h *house) remove(file string) {
+func (h *testNode) remove(file string) {
 	h.t.Helper()
 	if err := os.Remove(filepath.Join(h.Config.Recipes.Dir, file)); err != nil {
 		h.t.Fatal(err)
@@ -273,7 +273,7 @@ func TestHealthIsPerRecipe(t *testing.T) {
 	}
 }
 
-func (h *house) wantHealth(service, want string) {
+func (h *testNode) wantHealth(service, want string) {
 	h.t.Helper()
 	nodetest.Until(h.t, fmt.Sprintf("health of %q is %s", service, want), func() error {
 		resp, err := healthgrpc.NewHealthClient(h.Conn()).Check(h.ctx(), &healthgrpc.HealthCheckRequest{Service: service})

@@ -17,7 +17,7 @@ import (
 )
 
 // ask reads JSON of the API into a message.
-func (h *house) ask(path string, into pb.Message) {
+func (h *testNode) ask(path string, into pb.Message) {
 	h.t.Helper()
 	status, _, body := h.Get(path, nil)
 	if err := protojson.Unmarshal(body, into); err != nil || status != 200 {
@@ -26,7 +26,7 @@ func (h *house) ask(path string, into pb.Message) {
 }
 
 // say posts words on a result.
-func (h *house) say(id string, words ...string) *assayv1.Result {
+func (h *testNode) say(id string, words ...string) *assayv1.Result {
 	h.t.Helper()
 	body := `{"operator": "Li Wei", "words": [` + strings.Join(words, ", ") + `]}`
 	req, err := http.NewRequestWithContext(h.ctx(), http.MethodPost, "http://"+h.HTTPAddr()+"/v1/results/"+id+"/dispositions", strings.NewReader(body))

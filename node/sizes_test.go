@@ -11,9 +11,9 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestARecipeInPixelsNeedsTheSizeOfItsPictures: without it nothing passes, and the node says what to write, from the
+// TestARecipeInPixelsNeedsTheSizeOfItsImages: without it nothing passes, and the node says what to write, from the
 // frames that it has seen, after a restart too.
-func TestARecipeInPixelsNeedsTheSizeOfItsPictures(t *testing.T) {
+func TestARecipeInPixelsNeedsTheSizeOfItsImages(t *testing.T) {
 	const text = `name: strip
 model: steel
 budget: 60s

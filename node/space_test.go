@@ -12,7 +12,7 @@ import (
 
 // A disk that is down to images.min_free is said, by status and log: images are given up, frames are judged all the
 // same.
-func TestADiskDownToMinFreeIsSaid(t *testing.T) {
+func TestADiskDownToMinFreeIsReported(t *testing.T) {
 	h := open(t, func(c *node.Config) { c.Images.MinFree = 1 << 60 })
 	if r := h.Readiness(); !r.Ready || !mentions(r.Warnings, "no images are kept", "images.min_free is 1048576TiB") {
 		t.Errorf("/readyz says %+v, want ready with a warning", r)

@@ -18,9 +18,9 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 )
 
-// TestPicturesThatTheModelWasNotMadeForDoNotPass: the board model finds nothing in a white frame, nor on a product that
+// TestImagesThatTheModelWasNotMadeForDoNotPass: the board model finds nothing in a white frame, nor on a product that
 // is flat beside boards.
-func TestPicturesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
+func TestImagesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
 	h := prepare(t, nil)
 	text := strings.Replace(nodetest.BoardRecipe(boards), ", align: translation, max_shift_px: 6", "", 1)
 	h.WriteRecipe("boards.yaml", text)
@@ -71,7 +71,7 @@ func TestPicturesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
 }
 
 // Displaced edges of a dense board change more pixels than another sparse layout does.
-func TestABadBoardIsToldFromAnotherProduct(t *testing.T) {
+func TestABadBoardIsDistinguishedFromAnotherProduct(t *testing.T) {
 	traces := func(pitch, width, offset int) []byte {
 		m := image.NewGray(image.Rect(0, 0, 640, 640))
 		for i := range m.Pix {

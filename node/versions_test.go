@@ -46,10 +46,12 @@ func shippedFiles(t testing.TB, note string) map[string][]byte {
 	return out
 }
 
-func (h *house) models() assayv1.ModelServiceClient { return assayv1.NewModelServiceClient(h.Conn()) }
+func (h *testNode) models() assayv1.ModelServiceClient {
+	return assayv1.NewModelServiceClient(h.Conn())
+}
 
 // push uploads a version of the model that ships.
-func (h *house) push(version string, files map[string][]byte) (*assayv1.PushModelResponse, error) {
+func (h *testNode) push(version string, files map[string][]byte) (*assayv1.PushModelResponse, error) {
 	h.t.Helper()
 	stream, err := h.models().PushModel(h.ctx())
 	if err != nil {
@@ -75,7 +77,7 @@ func (h *house) push(version string, files map[string][]byte) (*assayv1.PushMode
 	return stream.CloseAndRecv()
 }
 
-func (h *house) mustPush(version, note string) *assayv1.ModelRef {
+func (h *testNode) mustPush(version, note string) *assayv1.ModelRef {
 	h.t.Helper()
 	resp, err := h.push(version, shippedFiles(h.t, note))
 	if err != nil {
@@ -84,18 +86,18 @@ func (h *house) mustPush(version, note string) *assayv1.ModelRef {
 	return resp.GetModel()
 }
 
-func (h *house) activate(version string) (*assayv1.ActivateModelResponse, error) {
+func (h *testNode) activate(version string) (*assayv1.ActivateModelResponse, error) {
 	return h.models().ActivateModel(h.ctx(), &assayv1.ActivateModelRequest{Name: "pcb-pair", Version: version, By: "ann", Reason: "a test"})
 }
 
-func (h *house) mustActivate(version string) {
+func (h *testNode) mustActivate(version string) {
 	h.t.Helper()
 	if _, err := h.activate(version); err != nil {
 		h.t.Fatal(err)
 	}
 }
 
-func (h *house) history() []*assayv1.Activation {
+func (h *testNode) history() []*assayv1.Activation {
 	h.t.Helper()
 	resp, err := h.models().ListActivations(h.ctx(), &assayv1.ListActivationsRequest{Name: "pcb-pair"})
 	if err != nil {
@@ -105,7 +107,7 @@ func (h *house) history() []*assayv1.Activation {
 }
 
 // judging is the version that a frame is judged by now.
-func (h *house) judging(s *camera.Stream) string {
+func (h *testNode) judging(s *camera.Stream) string {
 	h.t.Helper()
 	o := h.judge(s, h.board(h.bad(), inspection.FormatPNG))
 	if o.Source != inspection.SourceModel {
@@ -227,7 +229,7 @@ func TestAVersionThatFailsChangesNothing(t *testing.T) {
 }
 
 // recipeOrNil is a recipe that may not be known yet.
-func (h *house) recipeOrNil(name string) *assayv1.Recipe {
+func (h *testNode) recipeOrNil(name string) *assayv1.Recipe {
 	resp, err := assayv1.NewRecipeServiceClient(h.Conn()).GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: name})
 	if err != nil {
 		return nil
@@ -319,7 +321,7 @@ func TestActivationsThatMeetAreDoneOneAfterAnother(t *testing.T) {
 }
 
 // switched streams boards from two cameras while act, unless nil, is called again and again, and returns the outcomes.
-func (h *house) switched(frames int, budget time.Duration, act func(i int)) map[inspection.ResultID]camera.Outcome {
+func (h *testNode) switched(frames int, budget time.Duration, act func(i int)) map[inspection.ResultID]camera.Outcome {
 
 	const cameras = 2
 	var (

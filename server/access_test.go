@@ -55,7 +55,7 @@ func (l *ledger) RecordActs(_ context.Context, acts ...inspection.Act) ([]inspec
 
 // guarded is a server that asks who calls, with its keys.
 type guarded struct {
-	*door
+	*testServer
 	book   *access.Registry
 	keeper *certs.Manager
 	client *http.Client
@@ -74,7 +74,7 @@ func openGuarded(t *testing.T) *guarded {
 	if g.keeper, err = certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, log); err != nil {
 		t.Fatal(err)
 	}
-	g.door = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
+	g.testServer = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
 	})
 	trusted := x509.NewCertPool()
@@ -190,8 +190,8 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// TestOtherLinesAreNotThere: who has to do with line L3 alone learns nothing of L4, wherever he asks.
-func TestOtherLinesAreNotThere(t *testing.T) {
+// TestOtherLinesAreHidden: a caller limited to line L3 learns nothing of L4 from any call.
+func TestOtherLinesAreHidden(t *testing.T) {
 	g := openGuarded(t)
 	viewer := g.key(t, access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string{"L3"}})
 	ctx := withKey(testContext(t), viewer)
@@ -239,8 +239,8 @@ func TestOtherLinesAreNotThere(t *testing.T) {
 	}
 }
 
-// TestCameraIsWhoItsKeyNames: a camera cannot send frames in the name of another line's.
-func TestCameraIsWhoItsKeyNames(t *testing.T) {
+// TestCameraMustMatchItsKey: a camera cannot send frames in the name of another line's.
+func TestCameraMustMatchItsKey(t *testing.T) {
 	g := openGuarded(t)
 	key := g.key(t, access.Principal{Name: "top", Role: access.Camera, Lines: []string{"L3"}, Camera: "top"})
 	for _, tc := range []struct {
@@ -262,8 +262,8 @@ func TestCameraIsWhoItsKeyNames(t *testing.T) {
 	}
 }
 
-// TestPythonClientProvesWhoItIs: a credential file is all that a camera's PC needs.
-func TestPythonClientProvesWhoItIs(t *testing.T) {
+// TestPythonClientAuthenticates: a credential file is all that a camera's PC needs.
+func TestPythonClientAuthenticates(t *testing.T) {
 	g := openGuarded(t)
 	text, err := json.Marshal(proto.Credential{
 		Name: "top", Role: "camera", Addresses: []string{g.GRPCAddr()}, CA: string(g.keeper.Trust()),
@@ -312,8 +312,8 @@ func TestRevokingEndsAStream(t *testing.T) {
 	}
 }
 
-// TestTheRecordNamesWhoHasTheKey, and not who he says that he is.
-func TestTheRecordNamesWhoHasTheKey(t *testing.T) {
+// TestTheAuthorIsTheKeyHolder, not the name that the request states.
+func TestTheAuthorIsTheKeyHolder(t *testing.T) {
 	g := openGuarded(t)
 	key := g.key(t, access.Principal{Name: "anna", Role: access.Engineer})
 	_, err := assayv1.NewModelServiceClient(g.secure).ActivateModel(withKey(testContext(t), key), &assayv1.ActivateModelRequest{Name: "m", Version: "1", By: "bert"})

@@ -88,7 +88,7 @@ func TestAnonymousBytesAreBounded(t *testing.T) {
 	large := strings.Repeat(" ", 4*server.AnonymousBytes)
 	key := g.key(t, access.Principal{Name: "anna", Role: access.Reviewer})
 	g.request(t, "POST", "https://"+g.HTTPAddr()+"/v1/results/"+nobody+"/dispositions", key, large+"{}")
-	if n := metric(t, g.door, evictions); n != 0 {
+	if n := metric(t, g.testServer, evictions); n != 0 {
 		t.Fatalf("%v connections of probes and key holders were closed", n)
 	}
 	if _, err := health.Check(ctx, &healthgrpc.HealthCheckRequest{Service: large}); status.Code(err) != codes.Unavailable {
@@ -114,7 +114,7 @@ func TestIdleConnectionsKeepNoCameraOut(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 	}
-	poll(t, "idle connections are closed", func() bool { return metric(t, g.door, evictions) > 0 })
+	poll(t, "idle connections are closed", func() bool { return metric(t, g.testServer, evictions) > 0 })
 	for _, c := range []*camera{before, g.keyedCamera(t, "after")} {
 		c.frame(1, make([]byte, 4*server.AnonymousBytes))
 		c.answer()
@@ -132,7 +132,7 @@ func TestAnonymousCallsAreBounded(t *testing.T) {
 			_, _ = watch.Recv()
 		}
 	}
-	if n := metric(t, g.door, evictions); n != 1 {
+	if n := metric(t, g.testServer, evictions); n != 1 {
 		t.Errorf("%v connections were closed, want the one with too many calls", n)
 	}
 }

@@ -18,9 +18,9 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// TestCertificateProvesWhoCalls: an admin makes a certificate, its holder may what its role may, and nothing when it is
+// TestCertificateAuthenticatesTheCaller: an admin makes a certificate, its holder may what its role may, and nothing when it is
 // revoked.
-func TestCertificateProvesWhoCalls(t *testing.T) {
+func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	g := openGuarded(t)
 	admin := assayv1.NewCertificateServiceClient(g.secure)
 	ctx := withKey(testContext(t), g.key(t, access.Principal{Name: "anna", Role: access.Admin}))

@@ -12,7 +12,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestWordsOverHTTP(t *testing.T) {
+func TestDispositionsOverHTTP(t *testing.T) {
 	d := open(t, nil)
 	d.results.rows = rows(1)
 	path := "/v1/results/" + string(d.results.rows[0].ID) + "/dispositions"

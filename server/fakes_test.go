@@ -342,8 +342,8 @@ func (m *members) set(all ...inspection.MemberStatus) {
 	m.changed = make(chan struct{})
 }
 
-// door is a server with fakes behind it.
-type door struct {
+// testServer is a server with fakes behind it.
+type testServer struct {
 	*server.Server
 	desk     *desk
 	catalog  *catalog
@@ -381,7 +381,7 @@ func (l *logged) lines(what string) []string {
 }
 
 // open starts a server on loopback; tweak may change its config. It is closed with the test.
-func open(t *testing.T, tweak func(*server.Config)) *door {
+func open(t *testing.T, tweak func(*server.Config)) *testServer {
 	t.Helper()
 	return openWith(t, tweak, nil)
 }
@@ -391,10 +391,10 @@ func idle() server.Deps {
 	return server.Deps{Desk: &desk{}, Catalog: &catalog{}, Versions: &versions{}, Results: &results{}, Parts: &parts{}, Deliveries: deliveries{}, JobOrders: &orders{}, Images: pictures{}, Status: &nodeStatus{}, Cluster: &members{}, Access: keyless{}}
 }
 
-// openWith is open with other rooms behind the door than the fakes, where replace is not nil.
-func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Deps)) *door {
+// openWith is open with other dependencies than the fakes, if replace is not nil.
+func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Deps)) *testServer {
 	t.Helper()
-	d := &door{
+	d := &testServer{
 		desk: &desk{}, catalog: &catalog{ready: true}, versions: &versions{}, results: &results{}, images: pictures{}, reg: prometheus.NewRegistry(),
 		log: &logged{}, status: &nodeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
 		members: &members{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})}, orders: &orders{changed: make(chan struct{})},
@@ -465,13 +465,13 @@ func testContext(t *testing.T) context.Context {
 }
 
 // dial opens a stream and says Hello.
-func (d *door) dial(t *testing.T, name string) *camera {
+func (d *testServer) dial(t *testing.T, name string) *camera {
 	t.Helper()
 	return d.greet(t, hello(name))
 }
 
 // greet opens a stream and says this Hello.
-func (d *door) greet(t *testing.T, h *assayv1.Hello) *camera {
+func (d *testServer) greet(t *testing.T, h *assayv1.Hello) *camera {
 	t.Helper()
 	c := d.dialSilent(t)
 	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: h}})
@@ -482,7 +482,7 @@ func (d *door) greet(t *testing.T, h *assayv1.Hello) *camera {
 	return c
 }
 
-func (d *door) dialSilent(t *testing.T) *camera {
+func (d *testServer) dialSilent(t *testing.T) *camera {
 	t.Helper()
 	stream, err := assayv1.NewInspectionServiceClient(d.conn).Inspect(testContext(t))
 	if err != nil {
@@ -553,7 +553,7 @@ func (c *camera) end() error {
 }
 
 // metric adds up what a metric says under all the labels given as name=value.
-func metric(t *testing.T, d *door, name string, labels ...string) float64 {
+func metric(t *testing.T, d *testServer, name string, labels ...string) float64 {
 	t.Helper()
 	families, err := d.reg.Gather()
 	if err != nil {

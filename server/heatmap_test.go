@@ -60,7 +60,7 @@ func TestHTTPHeatmap(t *testing.T) {
 }
 
 // The camera's answer says that there is a heatmap and leaves its picture in the record, also of the desk's.
-func TestAnswersCarryNoPictures(t *testing.T) {
+func TestAnswersCarryNoImages(t *testing.T) {
 	d := open(t, nil)
 	kept := heatmap()
 	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {

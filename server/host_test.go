@@ -15,7 +15,7 @@ import (
 
 // ask sends a request under a Host header of its own, none where it is empty, as a browser sends one of a page from
 // there.
-func (d *door) ask(t *testing.T, method, path, host, body string) (status int, header http.Header) {
+func (d *testServer) ask(t *testing.T, method, path, host, body string) (status int, header http.Header) {
 	t.Helper()
 	conn, err := (&net.Dialer{}).DialContext(testContext(t), "tcp", d.HTTPAddr())
 	if err != nil {

@@ -27,7 +27,7 @@ type reply struct {
 }
 
 // get fetches a path of the HTTP side, with headers given as name, value.
-func (d *door) get(t *testing.T, path string, headers ...string) (reply, string) {
+func (d *testServer) get(t *testing.T, path string, headers ...string) (reply, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(testContext(t), http.MethodGet, "http://"+d.HTTPAddr()+path, nil)
 	if err != nil {

@@ -111,7 +111,7 @@ func TestInspectFrames(t *testing.T) {
 			t.Errorf("job %d: got %v until the deadline and class %v, want %v and %v", i+1, got, j.Class, want.budget, want.class)
 		}
 		if j.Received.Before(before) || j.Recipe == nil || j.Recipe.Revision != 3 || j.Model.Version != "1" {
-			t.Errorf("job %d: received %v, recipe %+v, model %v: want it resolved at the door", i+1, j.Received, j.Recipe.Ref(), j.Model)
+			t.Errorf("job %d: received %v, recipe %+v, model %v: want it resolved by the server", i+1, j.Received, j.Recipe.Ref(), j.Model)
 		}
 	}
 	if got := metric(t, d, "assay_server_answers_total", "recorded=true", "reason=", "verdict=PASS"); got != 3 {
@@ -438,7 +438,7 @@ func TestInspectHalfClose(t *testing.T) {
 }
 
 // A camera hears that the node lives while its frame is being judged.
-func TestInspectSaysThatItLives(t *testing.T) {
+func TestInspectSendsHeartbeats(t *testing.T) {
 	gate := make(chan struct{})
 	d := open(t, nil)
 	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {

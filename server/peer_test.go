@@ -37,7 +37,7 @@ func (e *engine) Forecast(job inspection.Job) inspection.Forecast {
 	return inspection.Forecast{Wait: time.Until(job.Deadline).Round(time.Hour), Takes: time.Second, Each: time.Second}
 }
 
-func (d *door) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.PeerAnswer, error) {
+func (d *testServer) judge(t *testing.T, m *assayv1.InspectRequest, image string) (*assayv1.PeerAnswer, error) {
 	t.Helper()
 	call, err := assayv1.NewPeerServiceClient(d.asNode).Judge(proto.WithProtocol(testContext(t), inspection.Protocol))
 	if err != nil {

@@ -90,7 +90,7 @@ func TestPythonClient(t *testing.T) {
 		}
 	}
 	scene.check(t, first.desk, second.desk)
-	for i, d := range []*door{first, second} {
+	for i, d := range []*testServer{first, second} {
 		if n := metric(t, d, "assay_server_protocol_errors_total"); n != 0 {
 			t.Errorf("node %d ended %v streams for what the client sent, want none", i+1, n)
 		}
@@ -295,7 +295,7 @@ func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
 
 // The first bytes say what a picture is, whatever its name; arrays of pixels go as they are; the rest is for the node
 // to record. And a verdict is a word, true for PASS alone.
-func TestPythonClientTakesPicturesAsTheyCome(t *testing.T) {
+func TestPythonClientTakesImagesAsTheyCome(t *testing.T) {
 	d := open(t, nil)
 	const script = `
 import sys, assay_camera

@@ -32,7 +32,7 @@ func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
 }
 
 // The cache may hold pictures of another user's lines.
-func TestLoginClearsCachedPictures(t *testing.T) {
+func TestLoginClearsCachedImages(t *testing.T) {
 	g := openGuarded(t)
 	if err := g.book.AddAccount(t.Context(), "test", access.Principal{Name: "anna", Role: access.Viewer}, "correct horse"); err != nil {
 		t.Fatal(err)

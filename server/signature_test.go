@@ -16,7 +16,7 @@ import (
 )
 
 // Neither OpenCV nor a browser gets to decode a format or a size that the node does not take.
-func TestPicturesAreCheckedBeforeTheyAreDecoded(t *testing.T) {
+func TestImagesAreCheckedBeforeTheyAreDecoded(t *testing.T) {
 	small, large := image.Rect(0, 0, 8, 8), image.Rect(0, 0, 64, 64)
 	for name, tc := range map[string]struct {
 		encode func(io.Writer, image.Image) error

@@ -179,7 +179,7 @@ func TestAnUploadThatIsCutOffIsClosed(t *testing.T) {
 	}
 }
 
-func TestActsCarryWhoAndWhy(t *testing.T) {
+func TestActivationsCarryAuthorAndReason(t *testing.T) {
 	d := open(t, nil)
 	client := assayv1.NewModelServiceClient(d.conn)
 	if resp, err := client.ActivateModel(testContext(t), &assayv1.ActivateModelRequest{Name: "pair", Version: "2", By: "ann", Reason: "new lot"}); err != nil || !resp.GetChanged() || resp.GetActivation().GetFrom() != "1" {
@@ -231,7 +231,7 @@ func TestActsCarryWhoAndWhy(t *testing.T) {
 }
 
 // do sends a request with a JSON body to the HTTP side.
-func (d *door) do(t *testing.T, method, path, body string, headers ...string) (int, string) {
+func (d *testServer) do(t *testing.T, method, path, body string, headers ...string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(testContext(t), method, "http://"+d.HTTPAddr()+path, strings.NewReader(body))
 	if err != nil {

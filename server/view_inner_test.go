@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestDecodedPicturesAreBounded(t *testing.T) {
+func TestDecodedImagesAreBounded(t *testing.T) {
 	worker, err := imaging.NewWorker(imaging.Limits{})
 	if err != nil {
 		t.Fatal(err)

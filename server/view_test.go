@@ -38,7 +38,7 @@ func asPNG(t *testing.T, im image.Image) []byte {
 }
 
 // seen gets a JPEG from the node.
-func (d *door) seen(t *testing.T, path string) image.Image {
+func (d *testServer) seen(t *testing.T, path string) image.Image {
 	t.Helper()
 	resp, body := d.get(t, path)
 	im, err := jpeg.Decode(bytes.NewReader([]byte(body)))
@@ -55,7 +55,7 @@ func near(im image.Image, x, y, red, green int) bool {
 	return !off(r, red) && !off(g, green)
 }
 
-func TestAPartOfAPicture(t *testing.T) {
+func TestImageCrop(t *testing.T) {
 	d := open(t, nil)
 	id := fmt.Sprintf("%032x", 1)
 	d.images[inspection.ResultID(id)] = picture{data: asPNG(t, field(1000, 500)), info: inspection.ImageInfo{Format: inspection.FormatPNG, Width: 1000, Height: 500}}
@@ -83,7 +83,7 @@ func TestAPartOfAPicture(t *testing.T) {
 	}
 }
 
-func TestTilesMakeThePicture(t *testing.T) {
+func TestTilesMakeTheImage(t *testing.T) {
 	d := open(t, nil)
 	const w, h, tileSize = 1300, 600, 512
 	d.images[nobody] = picture{data: asPNG(t, field(w, h)), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
@@ -109,7 +109,7 @@ func TestTilesMakeThePicture(t *testing.T) {
 }
 
 // What a browser cannot show, and what no model could read, people see all the same.
-func TestEveryPictureCanBeSeen(t *testing.T) {
+func TestEveryImageCanBeSeen(t *testing.T) {
 	d := open(t, nil)
 	mosaic := make([]byte, 64*64) // red alone: every second pixel of every second row
 	for i := range mosaic {
@@ -159,7 +159,7 @@ func TestAReferenceIsSeenAsAResultIs(t *testing.T) {
 	}
 }
 
-func TestAPictureIsDecodedOnceForItsTiles(t *testing.T) {
+func TestAnImageIsDecodedOnceForItsTiles(t *testing.T) {
 	d := open(t, nil)
 	d.images[nobody] = picture{data: asPNG(t, field(10, 10)), info: inspection.ImageInfo{Format: inspection.FormatPNG}}
 	d.seen(t, "/v1/results/"+nobody+"/view")
@@ -168,7 +168,7 @@ func TestAPictureIsDecodedOnceForItsTiles(t *testing.T) {
 }
 
 // Most cameras state no size, and the page must know where on the picture a defect lies.
-func TestTheSizeOfAPictureIsReadFromIt(t *testing.T) {
+func TestTheSizeOfAnImageIsReadFromIt(t *testing.T) {
 	d := open(t, nil)
 	c := d.dial(t, "cam")
 	c.frame(1, asPNG(t, field(30, 20)), func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG })

@@ -18,15 +18,6 @@ type Consumer struct {
 	LastError    string
 }
 
-// SetAside is a dead-letter entry: a revision of a part that a consumer rejected.
-type SetAside struct {
-	Consumer string
-	Part     inspection.ResultID
-	Revision uint64
-	Error    string
-	At       time.Time
-}
-
 // maxSetAside limits the entries that Refused returns.
 const maxSetAside = 100
 
@@ -70,7 +61,7 @@ func (t *tx) saveConsumer(c Consumer) error {
 }
 
 // SetAside stores a rejected part. It replaces earlier entries for that part.
-func (s *Store) SetAside(ctx context.Context, a SetAside) error {
+func (s *Store) SetAside(ctx context.Context, a inspection.RefusedPart) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		if err := t.clearSetAside(a); err != nil {
 			return err
@@ -86,20 +77,20 @@ func (s *Store) SetAside(ctx context.Context, a SetAside) error {
 }
 
 // ClearSetAside forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
-func (s *Store) ClearSetAside(ctx context.Context, a SetAside) error {
+func (s *Store) ClearSetAside(ctx context.Context, a inspection.RefusedPart) error {
 	if err := s.w.transact(ctx, func(t *tx) error { return t.clearSetAside(a) }); err != nil {
 		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
 	}
 	return nil
 }
 
-func (t *tx) clearSetAside(a SetAside) error {
+func (t *tx) clearSetAside(a inspection.RefusedPart) error {
 	_, err := t.exec("DELETE FROM set_aside WHERE consumer = ?1 AND part = ?2 AND revision <= ?3", a.Consumer, string(a.Part), int64(a.Revision))
 	return err
 }
 
 // SetAsideAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
-func (s *Store) SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) (page []SetAside, err error) {
+func (s *Store) SetAsideAfter(ctx context.Context, consumer string, after inspection.ResultID, limit int) (page []inspection.RefusedPart, err error) {
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		page, err = readSetAside(ctx, q, "AND part > ?2 ORDER BY part LIMIT ?3", consumer, string(after), limit)
 		return err
@@ -110,15 +101,15 @@ func (s *Store) SetAsideAfter(ctx context.Context, consumer string, after inspec
 	return page, nil
 }
 
-func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]SetAside, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (a SetAside, err error) {
+func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]inspection.RefusedPart, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.RefusedPart, err error) {
 		err = rows.Scan(&a.Consumer, &a.Part, &a.Revision, &a.Error, timeColumn{&a.At})
 		return a, err
 	}, "SELECT consumer, part, revision, error, at FROM set_aside WHERE consumer = ?1 "+terms, args...)
 }
 
 // Refused returns the number of a consumer's set-aside parts, and the latest of them.
-func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []SetAside, err error) {
+func (s *Store) Refused(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM set_aside WHERE consumer = ?1", consumer)
 		if err != nil {

@@ -240,7 +240,7 @@ func TestSharedBookkeeping(t *testing.T) {
 	succeed(t, err)
 	entries := newParts(1, 3)
 	succeed(t, errors.Join(s.SaveConsumer(ctx, c), s.Commit(ctx, entries), s.WatchClock(ctx),
-		s.SetAside(ctx, SetAside{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now}),
+		s.SetAside(ctx, inspection.RefusedPart{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now}),
 		s.RecordJobOrders(ctx, inspection.JobOrder{Line: "l", Station: "s", Count: 1, At: now})))
 	acts, err1 := s.RecordActs(ctx, inspection.Act{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
 		inspection.Act{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")})

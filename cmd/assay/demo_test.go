@@ -121,7 +121,7 @@ func until(t *testing.T, what string, is func() bool) {
 }
 
 // Whoever asks a node that cannot judge is told the same reason.
-func TestEverybodyIsToldWhyTheNodeIsNotReady(t *testing.T) {
+func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
 	dir, damaged := t.TempDir(), t.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
 	if err != nil {

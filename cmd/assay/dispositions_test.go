@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/proto"
 )
 
-func TestWordsAreShown(t *testing.T) {
+func TestDispositionsAreShown(t *testing.T) {
 	at := time.Date(2026, 11, 22, 8, 0, 0, 0, time.Local)
 	r := inspection.Result{
 		Judgements: []inspection.Judgement{{Defects: []inspection.Defect{{ID: 1, Class: "open"}, {ID: 2, Class: "short"}}}},

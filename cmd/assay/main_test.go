@@ -105,7 +105,7 @@ func TestDemoFailsWithAModelThatNeverFindsAnything(t *testing.T) {
 	contains(t, errs, "want at least 80 %")
 }
 
-func TestStreamShowsAndRecordsEveryPicture(t *testing.T) {
+func TestStreamShowsAndRecordsEveryImage(t *testing.T) {
 	n := node(t)
 	dir := t.TempDir()
 	series, _ := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetTest))

@@ -37,7 +37,7 @@ func boardFolder(t *testing.T, n int) string {
 	return dir
 }
 
-func TestWhatWasNotJudgedSaysWhyWhereItIsShown(t *testing.T) {
+func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 	n := node(t)
 	dir := boardFolder(t, 2)
 	send := []string{"--addr", n.GRPC, "stream", "-r", "demo-board", "--view", "top", "--reference", "nobody", dir}

@@ -118,7 +118,7 @@ func TestStreamWatchesAFolder(t *testing.T) {
 }
 
 // A line that stood still is no fault.
-func TestWatchThatIsInterruptedBeforeAPictureEndsWell(t *testing.T) {
+func TestWatchThatIsInterruptedBeforeAnImageSucceeds(t *testing.T) {
 	n := node(t)
 	w := watch(t, n, t.TempDir())
 	w.until("it watched", func() bool { return strings.Contains(w.out.String(), "SERIAL") })

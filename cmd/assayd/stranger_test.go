@@ -45,8 +45,8 @@ func (s *site) memberNames(conn *grpc.ClientConn) string {
 	return strings.Join(names, " ")
 }
 
-// TestStranger: who has stolen the key of the gossip can join it, and no more. No frame reaches him, and none is taken
-// from him. A key that is revoked on one node is refused by the others. And a node that was invited is none.
+// TestStranger: a stolen gossip key admits a node to gossip only, and no frames are exchanged with it. A key that is
+// revoked on one node is refused by the others. An invited node is a full member.
 func TestStranger(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "cluster.key")
 	if err := os.WriteFile(key, []byte("q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83vASNFZ4k=\n"), 0o600); err != nil {
@@ -88,7 +88,7 @@ func TestStranger(t *testing.T) {
 	b.inSecureCluster("b", filepath.Join(b.data, "cluster.key"), freeAddr(t), seed)
 	b.start().ready()
 
-	// The stranger has the gossip's key, and a CA and a database of his own.
+	// The stranger has the gossip's key, and a CA and a database of its own.
 	stranger.inSecureCluster("stranger", key, freeAddr(t), seed)
 	stranger.start().ready()
 	atA, atB, atStranger := a.dial(), b.dial(), stranger.dial()
@@ -115,7 +115,7 @@ func TestStranger(t *testing.T) {
 		t.Errorf("the stranger knows %v, %v, want no key", keys.GetKeys(), err)
 	}
 
-	// More frames at once than a judges alone: b gets some, the stranger none, and a takes none of his.
+	// More frames at once than a judges alone: b gets some, the stranger none, and a takes none from it.
 	for _, s := range []struct {
 		*site
 		conn *grpc.ClientConn

@@ -74,7 +74,7 @@ func TestParseCOCOAsToolsWriteIt(t *testing.T) {
 	}
 }
 
-func TestReadCOCOFindsThePictures(t *testing.T) {
+func TestReadCOCOFindsTheImages(t *testing.T) {
 	for _, c := range []struct {
 		name, file, written, lies string
 		want                      string // Image.File; empty: an error

@@ -112,7 +112,7 @@ func TestRegionsDoNotWrapAround(t *testing.T) {
 	}
 }
 
-func TestConfusionCountsEveryPictureOnce(t *testing.T) {
+func TestConfusionCountsEveryImageOnce(t *testing.T) {
 	classes := []string{"a", "b", "c", "d"}
 	rapid.Check(t, func(t *rapid.T) {
 		truth := rapid.SliceOfN(rapid.SampledFrom(classes), 1, 40).Draw(t, "truth")

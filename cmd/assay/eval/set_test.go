@@ -24,7 +24,7 @@ func folder(t *testing.T, files ...string) string {
 	return dir
 }
 
-func TestReadTellsTheSetByItsForm(t *testing.T) {
+func TestReadDetectsTheLayout(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		files   []string

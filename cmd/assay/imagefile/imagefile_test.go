@@ -37,7 +37,7 @@ func greys(im image.Image) []uint8 {
 	return out
 }
 
-func TestPicturesStandUpright(t *testing.T) {
+func TestOrientationIsApplied(t *testing.T) {
 	data, want := turned(t), []byte{40, 10, 50, 20, 60, 30}
 	im, lossy, err := Decode(data)
 	if err != nil || lossy || im.Bounds().Size() != image.Pt(2, 3) || !bytes.Equal(greys(im), want) {

@@ -30,15 +30,15 @@ const patience = 10 * time.Minute
 // boards is the recipe of the drawn boards, in boards.yaml.
 const boards = "boards"
 
-// house is a node that judges drawn boards, and what cameras and MES do with it.
-type house struct {
+// testNode is a node that judges drawn boards, and what cameras and MES do with it.
+type testNode struct {
 	*nodetest.Node
 	t      testing.TB
 	series *synthetic.Series
 }
 
 // open starts a node that has the recipe boards, and waits until it judges.
-func open(t testing.TB, change func(*node.Config)) *house {
+func open(t testing.TB, change func(*node.Config)) *testNode {
 	t.Helper()
 	h := prepare(t, change)
 	h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards))
@@ -48,15 +48,15 @@ func open(t testing.TB, change func(*node.Config)) *house {
 }
 
 // prepare is a node with templates, without a recipe, that was not started.
-func prepare(t testing.TB, change func(*node.Config)) *house {
+func prepare(t testing.TB, change func(*node.Config)) *testNode {
 	t.Helper()
-	h := &house{Node: nodetest.Prepare(t, change), t: t, series: nodetest.Series(t)}
+	h := &testNode{Node: nodetest.Prepare(t, change), t: t, series: nodetest.Series(t)}
 	h.WriteTemplates(h.series)
 	return h
 }
 
 // ctx ends with the test's patience.
-func (h *house) ctx() context.Context {
+func (h *testNode) ctx() context.Context {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	h.t.Cleanup(cancel)
@@ -64,7 +64,7 @@ func (h *house) ctx() context.Context {
 }
 
 // camera opens a camera's stream that is closed with the test.
-func (h *house) camera(name string, change func(*camera.StreamConfig)) *camera.Stream {
+func (h *testNode) camera(name string, change func(*camera.StreamConfig)) *camera.Stream {
 	h.t.Helper()
 	cfg := camera.DefaultStream()
 	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{h.GRPCAddr()}, "line-1", "aoi", name, boards
@@ -88,7 +88,7 @@ func (h *house) camera(name string, change func(*camera.StreamConfig)) *camera.S
 }
 
 // send gives a frame to a stream.
-func (h *house) send(s *camera.Stream, f inspection.Frame) *camera.Ticket {
+func (h *testNode) send(s *camera.Stream, f inspection.Frame) *camera.Ticket {
 	h.t.Helper()
 	ticket, err := s.Send(h.ctx(), f)
 	if err != nil {
@@ -98,7 +98,7 @@ func (h *house) send(s *camera.Stream, f inspection.Frame) *camera.Ticket {
 }
 
 // settled waits for a frame's outcome, which must be a recorded answer.
-func (h *house) settled(ticket *camera.Ticket) camera.Outcome {
+func (h *testNode) settled(ticket *camera.Ticket) camera.Outcome {
 	h.t.Helper()
 	o, err := ticket.Settled(h.ctx())
 	if err != nil || o.Answer == nil || !o.Recorded {
@@ -108,22 +108,22 @@ func (h *house) settled(ticket *camera.Ticket) camera.Outcome {
 }
 
 // judge sends a frame and waits for its recorded answer.
-func (h *house) judge(s *camera.Stream, f inspection.Frame) camera.Outcome {
+func (h *testNode) judge(s *camera.Stream, f inspection.Frame) camera.Outcome {
 	h.t.Helper()
 	return h.settled(h.send(s, f))
 }
 
 // board is a frame of a board: a good one (-1 takes the first) or the i-th of the line.
-func (h *house) board(i int, format inspection.ImageFormat) inspection.Frame {
+func (h *testNode) board(i int, format inspection.ImageFormat) inspection.Frame {
 	h.t.Helper()
 	return nodetest.Picture(h.t, h.series, i, format)
 }
 
 // good and bad return the number of a board without and of one with planted defects.
-func (h *house) good() int { return h.first(func(n int) bool { return n == 0 }) }
-func (h *house) bad() int  { return h.first(func(n int) bool { return n > 3 }) }
+func (h *testNode) good() int { return h.first(func(n int) bool { return n == 0 }) }
+func (h *testNode) bad() int  { return h.first(func(n int) bool { return n > 3 }) }
 
-func (h *house) first(is func(defects int) bool) int {
+func (h *testNode) first(is func(defects int) bool) int {
 	h.t.Helper()
 	for i := range 100 {
 		b, err := h.series.Board(i)
@@ -138,12 +138,12 @@ func (h *house) first(is func(defects int) bool) int {
 	return 0
 }
 
-func (h *house) results() assayv1.ResultServiceClient {
+func (h *testNode) results() assayv1.ResultServiceClient {
 	return assayv1.NewResultServiceClient(h.Conn())
 }
 
 // list asks for all pages of a query, and checks that they keep one order and hold nothing twice.
-func (h *house) list(q inspection.Query) []inspection.Result {
+func (h *testNode) list(q inspection.Query) []inspection.Result {
 	h.t.Helper()
 	var all []inspection.Result
 	seen := map[inspection.ResultID]bool{}
@@ -181,7 +181,7 @@ func (h *house) list(q inspection.Query) []inspection.Result {
 }
 
 // get asks for one result.
-func (h *house) get(id inspection.ResultID) inspection.Result {
+func (h *testNode) get(id inspection.ResultID) inspection.Result {
 	h.t.Helper()
 	resp, err := h.results().GetResult(h.ctx(), &assayv1.GetResultRequest{Id: string(id)})
 	if err != nil {
@@ -191,7 +191,7 @@ func (h *house) get(id inspection.ResultID) inspection.Result {
 }
 
 // recipe asks how a recipe stands.
-func (h *house) recipe(name string) *assayv1.Recipe {
+func (h *testNode) recipe(name string) *assayv1.Recipe {
 	h.t.Helper()
 	resp, err := assayv1.NewRecipeServiceClient(h.Conn()).GetRecipe(h.ctx(), &assayv1.GetRecipeRequest{Name: name})
 	if err != nil {
@@ -201,7 +201,7 @@ func (h *house) recipe(name string) *assayv1.Recipe {
 }
 
 // status asks how the node is.
-func (h *house) status() *assayv1.GetStatusResponse {
+func (h *testNode) status() *assayv1.GetStatusResponse {
 	h.t.Helper()
 	s, err := assayv1.NewNodeServiceClient(h.Conn()).GetStatus(h.ctx(), &assayv1.GetStatusRequest{})
 	if err != nil {
@@ -217,7 +217,7 @@ type raw struct {
 	key inspection.FrameKey
 }
 
-func (h *house) raw(name, session string) *raw {
+func (h *testNode) raw(name, session string) *raw {
 	h.t.Helper()
 	rpc, err := assayv1.NewInspectionServiceClient(h.Conn()).Inspect(h.ctx())
 	if err != nil {
@@ -301,7 +301,7 @@ func mentions(lines []string, words ...string) bool {
 }
 
 // absent checks that nothing was made at a path.
-func (h *house) absent(path string) {
+func (h *testNode) absent(path string) {
 	h.t.Helper()
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		h.t.Errorf("%s was made (%v)", path, err)
@@ -310,7 +310,7 @@ func (h *house) absent(path string) {
 
 // slow is a node whose camera has so many pixels that judging one frame takes a while: boards of 4096 x 4096, one
 // product, every one with defects, of which the faintest candidate fails the frame.
-func slow(t *testing.T) *house {
+func slow(t *testing.T) *testNode {
 	t.Helper()
 	h := prepare(t, nil)
 	cfg := synthetic.DefaultSeries(synthetic.SetTest)
