@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/store"
 )
 
-// open opens the book of a data directory; done closes both.
+// open opens the registry of a data directory; done closes both.
 func open(t *testing.T, dir string) (b *access.Registry, done func()) {
 	t.Helper()
 	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -95,7 +95,7 @@ func TestKeyOutlivesARestartAndEndsWhenRevoked(t *testing.T) {
 	}
 }
 
-func TestStrangersAreRefused(t *testing.T) {
+func TestUnknownKeysAreRefused(t *testing.T) {
 	b, _ := open(t, t.TempDir())
 	key := create(t, b, top, time.Time{})
 	for _, wrong := range []string{"", " ", "top", key[:len(key)-1], key + "x", strings.ToUpper(key)} {

@@ -43,7 +43,7 @@ func TestRights(t *testing.T) {
 	}
 }
 
-func TestPrincipalIsCamera(t *testing.T) {
+func TestPrincipalCheckCamera(t *testing.T) {
 	key := inspection.FrameKey{Line: "L3", Station: "S1", Camera: "top"}
 	for name, tc := range map[string]struct {
 		p  access.Principal

@@ -45,8 +45,8 @@ func TestAccountOutlivesARestartAndItsSessionDoesNot(t *testing.T) {
 	}
 }
 
-// A name that there is not, and a wrong password, are told alike: nobody learns who has an account.
-func TestWrongPasswordsSayNothing(t *testing.T) {
+// An unknown name and a wrong password give the same error: nobody learns who has an account.
+func TestFailedLoginsRevealNothing(t *testing.T) {
 	b, _ := open(t, t.TempDir())
 	if err := b.AddAccount(t.Context(), "root", anna, password); err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func (a *acts) RecordActs(_ context.Context, more ...inspection.Act) ([]inspecti
 }
 
 // A session lasts while it is used. Wrong passwords make the next try wait, and never lock anybody out.
-func TestSessionsAndTriesInTime(t *testing.T) {
+func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, err := access.Open(t.Context(), &acts{}, quiet)
 		if err != nil {
@@ -182,7 +182,7 @@ func TestSessionsAndTriesInTime(t *testing.T) {
 }
 
 // Nodes learn of accounts as of keys.
-func TestAccountsAreLearned(t *testing.T) {
+func TestAccountsAreMerged(t *testing.T) {
 	here, _ := open(t, t.TempDir())
 	there, _ := open(t, t.TempDir())
 	if err := here.AddAccount(t.Context(), "root", anna, password); err != nil {

@@ -190,8 +190,8 @@ func TestLateEngine(t *testing.T) {
 	})
 }
 
-// The engine is told decide_by: what it would finish between that and the deadline is no use to the line.
-func TestEngineIsToldWhenTheDeskDecides(t *testing.T) {
+// The engine gets decideBy: what it would finish between that and the deadline is no use to the line.
+func TestEngineDeadlineIsDecideBy(t *testing.T) {
 	var announced time.Time
 	engine := &scripted{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
 		announced = job.Deadline

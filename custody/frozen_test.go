@@ -9,7 +9,7 @@ import (
 )
 
 // The engine is told that an image is the camera's last one from before the desk was opened, until another one came.
-func TestTheDeskKnowsACameraThatWasFrozenBefore(t *testing.T) {
+func TestCameraFrozenBeforeTheStartIsDetected(t *testing.T) {
 	refusing := board
 	refusing.Image.RefuseRepeated = true
 	repeated := map[uint64]bool{}

@@ -48,7 +48,7 @@ func TestALateDeliveryDoesNotWaitForEver(t *testing.T) {
 }
 
 // A frame that is sent again and again while the disk is slow is told the same each time, and that is recorded once.
-func TestTheSameWordsAreRecordedOnce(t *testing.T) {
+func TestIdenticalAnnouncementsAreRecordedOnce(t *testing.T) {
 	onBench(t, after(0, inspection.Pass), slowCommit(5*budget), func(t *testing.T, b *bench) {
 		var job inspection.Job
 		for range 4 {

@@ -60,7 +60,7 @@ func TestRefusedEntryFailsAlone(t *testing.T) {
 	})
 }
 
-func TestReserve(t *testing.T) {
+func TestCommitLatency(t *testing.T) {
 	r := newCommitLatency(25 * time.Millisecond)
 	for range firstEstimateAfter - 1 {
 		r.add(time.Millisecond)
@@ -109,7 +109,7 @@ func TestDecideByFollowsTheStore(t *testing.T) {
 	})
 }
 
-func TestLedgerForgetsTheOldest(t *testing.T) {
+func TestAnnouncementCacheEvictsTheOldest(t *testing.T) {
 	l := newAnnouncementCache(2)
 	key := func(seq uint64) inspection.FrameKey { return inspection.FrameKey{Seq: seq} }
 	say := func(v inspection.Verdict) inspection.Announcement { return inspection.Announcement{Verdict: v} }
@@ -131,20 +131,20 @@ func TestLedgerForgetsTheOldest(t *testing.T) {
 	}
 	l.add(key(4), say(inspection.Review), say(inspection.Fail))
 	if got := l.take(key(4)); len(got) != 1 || got[0].Verdict != inspection.Fail {
-		t.Errorf("got %v, want the most careful one, FAIL", got)
+		t.Errorf("got %v, want the strictest one, FAIL", got)
 	}
 	for seq := range uint64(100) {
 		l.add(key(seq), say(inspection.Review))
 		l.take(key(seq))
 	}
 	if l.order.Len() != 0 || len(l.byKey) != 0 {
-		t.Errorf("ledger of 2 holds an order of %d and %d keys after all were taken", l.order.Len(), len(l.byKey))
+		t.Errorf("cache of 2 holds an order of %d and %d keys after all were taken", l.order.Len(), len(l.byKey))
 	}
 }
 
 // A frame that comes again and again while nothing can be recorded is told anew each time: what is told last is neither
 // older than it is nor too much.
-func TestLedgerKeepsWhatIsToldAgain(t *testing.T) {
+func TestAnnouncementCacheKeepsReaddedKeys(t *testing.T) {
 	l := newAnnouncementCache(3)
 	key := func(seq uint64) inspection.FrameKey { return inspection.FrameKey{Seq: seq} }
 	review := inspection.Announcement{Verdict: inspection.Review}

@@ -125,20 +125,20 @@ func (s *storm) deliver(t *testing.T, b *bench, job inspection.Job, patience tim
 	return a, true
 }
 
-// TestAnswersInAnyWeather: whatever engine, store and callers do, every delivery has one answer by its deadline, PASS
-// never leaves unrecorded or unjudged, and once the store works and cameras have sent again what was not recorded, each
-// frame has one primary judgement and an effective verdict no milder than anything the line was told.
-func TestAnswersInAnyWeather(t *testing.T) {
+// TestAnswersUnderRandomFaults: whatever engine, store and callers do, every delivery has one answer by its deadline,
+// PASS never leaves unrecorded or unjudged, and once the store works and cameras have sent again what was not recorded,
+// each frame has one primary judgement and an effective verdict no milder than anything the line was told.
+func TestAnswersUnderRandomFaults(t *testing.T) {
 	seeds := uint64(150)
 	if testing.Short() {
 		seeds = 20
 	}
 	for seed := range seeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { weather(t, seed) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runWithFaults(t, seed) })
 	}
 }
 
-func weather(t *testing.T, seed uint64) {
+func runWithFaults(t *testing.T, seed uint64) {
 	const frames = 25
 	s := &storm{
 		c:    &chance{r: rand.New(rand.NewPCG(seed, 1))},

@@ -127,8 +127,8 @@ func TestCommitsAreSpacedWhileFramesAreJudged(t *testing.T) {
 	}
 }
 
-// TestCloseEndsTheWaitForCompany: a writer that is closed commits what it has at once.
-func TestCloseEndsTheWaitForCompany(t *testing.T) {
+// TestCloseEndsTheCommitDelay: a writer that is closed commits what it has at once.
+func TestCloseEndsTheCommitDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg, s := Default(), newMemStore()
 		cfg.CommitSpacing = time.Second - 1
@@ -149,9 +149,9 @@ func TestCloseEndsTheWaitForCompany(t *testing.T) {
 	})
 }
 
-// TestTheReserveIsOfWritesThatDoNotWait: that writes which have time are put off must not leave those which have none
-// with less time to be judged in.
-func TestTheReserveIsOfWritesThatDoNotWait(t *testing.T) {
+// TestCommitLatencyExcludesDeliberateDelay: that writes which have time are put off must not leave those which have
+// none with less time to be judged in.
+func TestCommitLatencyExcludesDeliberateDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg, s := Default(), newMemStore()
 		cfg.CommitSpacing = 50 * time.Millisecond

@@ -116,7 +116,7 @@ func TestDeskOnTheStore(t *testing.T) {
 	}
 }
 
-// A fallback, the engine's late word, and a frame that was announced before it came, on the real store.
+// A fallback, the engine's late judgement, and a frame that was announced before it came, on the real store.
 func TestEvidenceOnTheStore(t *testing.T) {
 	e := engine{gate: make(chan struct{})}
 	d, st := onStore(t, e)

@@ -262,7 +262,7 @@ func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
 	t.Error("no metric tells who fails")
 }
 
-func TestAConsumerGoesOnWhereItWas(t *testing.T) {
+func TestAConsumerResumesAtItsCursor(t *testing.T) {
 	dir, m := t.TempDir(), newMES(t)
 	s := open(t, dir)
 	defects := inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}}

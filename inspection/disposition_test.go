@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// genSaid is a result with words of people that have ids, some of which take back an earlier one.
+// genSaid is a result with dispositions that have ids, some of which take back an earlier one.
 func genSaid() *rapid.Generator[known] {
 	return rapid.Custom(func(t *rapid.T) known {
 		k := genKnown().Draw(t, "known")
@@ -25,7 +25,7 @@ func genSaid() *rapid.Generator[known] {
 	})
 }
 
-func TestAWithdrawnWordWasNeverSaid(t *testing.T) {
+func TestAWithdrawnDispositionHasNoEffect(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genSaid().Draw(t, "known")
 		if len(k.ds) == 0 {
@@ -36,10 +36,10 @@ func TestAWithdrawnWordWasNeverSaid(t *testing.T) {
 		undone := known{k.js, k.as, append(slices.Clone(k.ds), undo)}
 		never := known{k.js, k.as, slices.Delete(slices.Clone(k.ds), i, i+1)}
 		if got, want := undone.effect(), never.effect(); got != want {
-			t.Fatalf("got %v with the word taken back, %v had it never been said", got, want)
+			t.Fatalf("got %v with the disposition taken back, %v had it never been said", got, want)
 		}
 		if got, want := NeedsReview(undone.js, undone.as, undone.ds), NeedsReview(never.js, never.as, never.ds); got != want {
-			t.Fatalf("open: got %v with the word taken back, %v had it never been said", got, want)
+			t.Fatalf("open: got %v with the disposition taken back, %v had it never been said", got, want)
 		}
 		if got, want := ActiveDispositions(undone.ds), ActiveDispositions(never.ds); !slices.Equal(got, want) {
 			t.Fatalf("got %v, want %v", got, want)
@@ -51,7 +51,7 @@ func TestAWithdrawnWordWasNeverSaid(t *testing.T) {
 	})
 }
 
-func TestOpen(t *testing.T) {
+func TestNeedsReview(t *testing.T) {
 	one, two := []Judgement{model(Fail, Fail)}, []Judgement{model(Fail, Fail, Review)}
 	twice := []Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleLate)}
 	for _, tt := range []struct {
@@ -63,20 +63,20 @@ func TestOpen(t *testing.T) {
 		{"PASS", []Judgement{model(Pass)}, nil, false},
 		{"nothing is known", nil, nil, true},
 		{"nobody judged in time", []Judgement{fallback(Review)}, nil, true},
-		{"nobody judged in time, a person did", []Judgement{fallback(Review)}, []Disposition{word(1, JudgedGood)}, false},
+		{"nobody judged in time, a person did", []Judgement{fallback(Review)}, []Disposition{disposition(1, JudgedGood)}, false},
 		{"a called defect", one, nil, true},
-		{"it is real", one, []Disposition{word(1, RealDefect, 0, 1)}, false},
-		{"it is a false call", one, []Disposition{word(1, FalseCall, 0, 1)}, false},
-		{"one of two is real", two, []Disposition{word(1, RealDefect, 0, 1)}, true},
-		{"both have a word", two, []Disposition{word(1, RealDefect, 0, 1), word(2, FalseCall, 0, 2)}, false},
-		{"a late judgement has the defect too", twice, []Disposition{word(1, RealDefect, 0, 1)}, true},
-		{"said of both", twice, []Disposition{word(1, RealDefect, 0, 1), word(1, RealDefect, 1, 1)}, false},
-		{"a shadow's defect needs no word", []Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)}, nil, false},
-		{"held for an engineer", two, []Disposition{word(1, Inconclusive)}, false},
-		{"judged bad", two, []Disposition{word(1, JudgedBad)}, false},
-		{"a missed defect, and the called ones have no word", two, []Disposition{word(1, Escape)}, true},
-		{"a missed defect of a good frame", []Judgement{model(Pass)}, []Disposition{word(1, Escape)}, false},
-		{"a refused picture whose defect was a false call", []Judgement{model(Fail, Fail).from(SourceRule)}, []Disposition{word(1, FalseCall, 0, 1)}, true},
+		{"it is real", one, []Disposition{disposition(1, RealDefect, 0, 1)}, false},
+		{"it is a false call", one, []Disposition{disposition(1, FalseCall, 0, 1)}, false},
+		{"one of two is real", two, []Disposition{disposition(1, RealDefect, 0, 1)}, true},
+		{"both have a disposition", two, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, FalseCall, 0, 2)}, false},
+		{"a late judgement has the defect too", twice, []Disposition{disposition(1, RealDefect, 0, 1)}, true},
+		{"said of both", twice, []Disposition{disposition(1, RealDefect, 0, 1), disposition(1, RealDefect, 1, 1)}, false},
+		{"a shadow's defect needs no disposition", []Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)}, nil, false},
+		{"held for an engineer", two, []Disposition{disposition(1, Inconclusive)}, false},
+		{"judged bad", two, []Disposition{disposition(1, JudgedBad)}, false},
+		{"a missed defect, and the called ones have no disposition", two, []Disposition{disposition(1, Escape)}, true},
+		{"a missed defect of a good frame", []Judgement{model(Pass)}, []Disposition{disposition(1, Escape)}, false},
+		{"a refused image whose defect was a false call", []Judgement{model(Fail, Fail).from(SourceRule)}, []Disposition{disposition(1, FalseCall, 0, 1)}, true},
 	} {
 		if got := NeedsReview(tt.js, nil, tt.ds); got != tt.want {
 			t.Errorf("%s: got open %v, want %v", tt.name, got, tt.want)

@@ -54,7 +54,7 @@ func TestEffectivePassNeedsInferenceOrAPerson(t *testing.T) {
 	})
 }
 
-func TestEffectiveIsTheMostCarefulOfTheEvidence(t *testing.T) {
+func TestEffectiveIsTheStrictestOfTheEvidence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genKnown().Draw(t, "known")
 		k.ds = nil
@@ -76,7 +76,7 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genKnown().Draw(t, "known")
 		if len(counted(k.js)) == 0 && len(k.as) == 0 {
-			return // nobody has judged yet: any word is the first
+			return // nobody has judged yet: any judgement is the first
 		}
 		before := k.effect().Verdict
 		late := genJudgement().Filter(func(j Judgement) bool { return j.Role != RolePrimary }).Draw(t, "late")
@@ -85,10 +85,10 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 			t.Fatalf("a %v judgement %v of %v made %v of %v", late.Role, late.Verdict, late.Source, after, before)
 		}
 		before = k.effect().Verdict
-		told := genAnnouncement().Draw(t, "told")
-		k.as = append(k.as, told)
+		announcement := genAnnouncement().Draw(t, "told")
+		k.as = append(k.as, announcement)
 		if after := k.effect().Verdict; milder(after, before) {
-			t.Fatalf("announcing %v made %v of %v", told.Verdict, after, before)
+			t.Fatalf("announcing %v made %v of %v", announcement.Verdict, after, before)
 		}
 	})
 }

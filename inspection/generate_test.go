@@ -121,7 +121,7 @@ func genSource() *rapid.Generator[Source] {
 	return rapid.SampledFrom([]Source{SourceModel, SourceModel, SourceModel, SourceFallback, SourceRule, SourceCamera, SourceOperator})
 }
 
-// genJudgement makes what rooms make, and also what none should: a PASS of a fallback, a PASS with called defects, a
+// genJudgement makes what packages make, and also what none should: a PASS of a fallback, a PASS with called defects, a
 // verdict that is none.
 func genJudgement() *rapid.Generator[Judgement] {
 	return rapid.Custom(func(t *rapid.T) Judgement {

@@ -27,7 +27,7 @@ func joined(spec PartSpec, frames []ViewTally) *Part {
 	return p
 }
 
-func TestPartIsItsMostCarefulFrame(t *testing.T) {
+func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		spec := PartSpec{Views: rapid.SampledFrom([][]string{nil, {"top"}, {"top", "bottom"}}).Draw(t, "spec")}
 		frames := genFrames().Draw(t, "frames")
@@ -69,7 +69,7 @@ func TestPartIsItsMostCarefulFrame(t *testing.T) {
 	})
 }
 
-func TestMoreViewsThanAreToldApart(t *testing.T) {
+func TestMoreViewsThanTheLimit(t *testing.T) {
 	p := &Part{}
 	for i := range 2 * maxPartViews {
 		p.Add(PartSpec{Views: []string{"top"}}, string(rune('一'+i)), Pass)

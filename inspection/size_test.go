@@ -63,7 +63,7 @@ func TestJudgeAnotherSize(t *testing.T) {
 	}
 }
 
-func TestInPixels(t *testing.T) {
+func TestPixelSettings(t *testing.T) {
 	for want, change := range map[string]func(*Recipe){
 		"": func(r *Recipe) {
 			r.Image.MinMean, r.MaxDefects, r.Classes["x"] = ptr(3), 4, ClassRule{Ignore: true, MinSizePx: 3}

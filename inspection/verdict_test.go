@@ -22,12 +22,12 @@ func TestZeroValuesAreSafe(t *testing.T) {
 	}
 }
 
-func TestCarefulOrder(t *testing.T) {
+func TestStrictnessOrder(t *testing.T) {
 	order := []Verdict{Pass, Review, Undetermined, Fail}
 	for i, a := range order {
 		for j, b := range order {
 			if got := a.StricterThan(b); got != (i > j) {
-				t.Errorf("%v more careful than %v: got %v, want %v", a, b, got, i > j)
+				t.Errorf("%v stricter than %v: got %v, want %v", a, b, got, i > j)
 			}
 		}
 	}
@@ -36,7 +36,7 @@ func TestCarefulOrder(t *testing.T) {
 	}
 }
 
-func TestMostCareful(t *testing.T) {
+func TestStrictest(t *testing.T) {
 	if got := Strictest(); got != Undetermined {
 		t.Errorf("of nothing: got %v, want UNDETERMINED", got)
 	}
@@ -65,7 +65,7 @@ func TestFallbackVerdict(t *testing.T) {
 	}
 }
 
-// TestEnumsRoundTrip pins the words: they are in stores, recipes and on the wire.
+// TestEnumsRoundTrip pins the names: they are in stores, recipes and on the wire.
 func TestEnumsRoundTrip(t *testing.T) {
 	words := func(names []string, parse func(string) (fmt.Stringer, error)) {
 		t.Helper()

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestActsKeepTheLastOfEachThing(t *testing.T) {
+func TestActsKeepTheLatestVersion(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	act := func(name string, count int) inspection.Act {

@@ -183,8 +183,8 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 		ballast bool // is there
 		free    int64
 	}{
-		"without a ballast":       {false, minFree + ballast},
-		"no room for one picture": {true, minFree + size/2},
+		"without a ballast":      {false, minFree + ballast},
+		"no space for one image": {true, minFree + size/2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			disk := smallDisk(t, "24m")
@@ -234,9 +234,9 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 	}
 }
 
-// TestImagesThatCannotBeKeptAreSaid: where nothing is left to be given up for the ballast, the status has the remedy,
-// and following it is enough.
-func TestImagesThatCannotBeKeptAreSaid(t *testing.T) {
+// TestImagesThatCannotBeKeptAreReported: where nothing is left to be given up for the ballast, the status has the
+// remedy, and following it is enough.
+func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	const size, ballast, minFree = 300_000, 1 << 20, 4 << 20
 	disk := smallDisk(t, "24m")
 	dir := filepath.Join(disk, "data")

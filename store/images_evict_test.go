@@ -53,7 +53,7 @@ func twoKept(t *testing.T, log *bytes.Buffer) (*Images, []imageRow) {
 }
 
 // An image that is given up between the look at its row and the opening of its file was not removed by anybody.
-func TestImagesOpenWhileGivenUp(t *testing.T) {
+func TestImagesOpenDuringEviction(t *testing.T) {
 	var log bytes.Buffer
 	im, rows := twoKept(t, &log)
 	info, err := im.kept(t.Context(), rows[0].id)
@@ -76,7 +76,7 @@ func TestImagesOpenWhileGivenUp(t *testing.T) {
 }
 
 // A file that cannot be removed leaves the others' to be removed and counted.
-func TestImagesGiveUpGoesOn(t *testing.T) {
+func TestImagesEvictionContinuesAfterAnError(t *testing.T) {
 	var log bytes.Buffer
 	im, rows := twoKept(t, &log)
 	stuck := filepath.Join(im.dir, rows[0].ref)

@@ -68,7 +68,7 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 }
 
 // The budget holds between two looks of retention too: what passes it has retention look at once.
-func TestImagesBudgetHoldsBetweenLooks(t *testing.T) {
+func TestImagesBudgetHoldsBetweenRetentionRuns(t *testing.T) {
 	s := open(t, t.TempDir())
 	const size, budget = 100_000, 500_000
 	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond, Budget: budget, RetainEvery: time.Hour})

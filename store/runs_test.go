@@ -155,7 +155,7 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 					events, err := s.store.PartsAfter(background, inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{Serial: "A"})
 					s.must(err)
 					if last := events.Parts[len(events.Parts)-1]; last.Verdict != bad || last.Replaced {
-						s.t.Errorf("the last that an MES hears is %s, replaced %v; want the FAIL", last.Verdict, last.Replaced)
+						s.t.Errorf("the last that an MES receives is %s, replaced %v; want the FAIL", last.Verdict, last.Replaced)
 					}
 					for range 2 { // a camera's offset is known from its second image on
 						s.wait(time.Minute)

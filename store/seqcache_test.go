@@ -24,9 +24,9 @@ func seenEntry(key inspection.FrameKey) inspection.Entry {
 	}}
 }
 
-// TestSeenAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a look-up
-// says what the database says, and what is remembered never calls a row new.
-func TestSeenAgreesWithTheDatabase(t *testing.T) {
+// TestSeqCacheAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a
+// look-up says what the database says, and what is remembered never calls a row new.
+func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		dir := t.TempDir()
@@ -95,9 +95,9 @@ func TestSeenAgreesWithTheDatabase(t *testing.T) {
 	}
 }
 
-// TestSeenWhileRecording: with more sessions than are remembered, recorded and looked up at once, a frame is found from
-// the moment on that its commit returned.
-func TestSeenWhileRecording(t *testing.T) {
+// TestSeqCacheWhileRecording: with more sessions than are remembered, recorded and looked up at once, a frame is found
+// from the moment on that its commit returned.
+func TestSeqCacheWhileRecording(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -146,9 +146,9 @@ func TestSeenWhileRecording(t *testing.T) {
 	all.Wait()
 }
 
-// TestSeenLearnsBetweenTransactions: a session that is being written to cannot be learnt from the database, which does
-// not have yet what is on its way.
-func TestSeenLearnsBetweenTransactions(t *testing.T) {
+// TestSeqCacheLoadsBetweenTransactions: a session that is being written to cannot be learnt from the database, which
+// does not have yet what is on its way.
+func TestSeqCacheLoadsBetweenTransactions(t *testing.T) {
 	s := newSeqCache(3)
 	e := seenEntry(seenKey(1, 5))
 	done := s.writing([]item{{Entry: &e}, {Entry: &e}})

@@ -37,7 +37,7 @@ func (f files) write(name string, text []byte) {
 	}
 }
 
-// pair makes a certificate of a node at 127.0.0.1, by the CA of another keeper.
+// pair makes a certificate of a node at 127.0.0.1, by the CA of another manager.
 func pair(t *testing.T, ca *certs.Manager) (certPEM, keyPEM []byte) {
 	t.Helper()
 	certPEM, keyPEM, err := ca.Issue(access.Principal{Name: "n1", Role: access.Node}, 0, "127.0.0.1")
@@ -47,7 +47,7 @@ func pair(t *testing.T, ca *certs.Manager) (certPEM, keyPEM []byte) {
 	return certPEM, keyPEM
 }
 
-func TestOwnFilesAreTakenWhenTheyFit(t *testing.T) {
+func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 	plant, f := open(t, certs.Config{Dir: t.TempDir()}), ownFiles(t)
 	oldCert, oldKey := pair(t, plant)
 	f.write("tls.crt", oldCert)
@@ -138,7 +138,7 @@ func TestFolderIsSwappedWhileRunIsRunning(t *testing.T) {
 	})
 }
 
-func TestOwnFilesThatCannotBeTaken(t *testing.T) {
+func TestInvalidExternalFiles(t *testing.T) {
 	plant := open(t, certs.Config{Dir: t.TempDir()})
 	cert, key := pair(t, plant)
 	_, otherKey := pair(t, plant)

@@ -135,7 +135,7 @@ func run(t *testing.T, name string, args ...string) string {
 }
 
 // Programs in other languages follow the certificates too, also from a CA that was replaced twice.
-func TestOpenSSLFollows(t *testing.T) {
+func TestOpenSSLInterop(t *testing.T) {
 	k := open(t, certs.Config{Dir: t.TempDir()})
 	first := save(t, k)
 	for range 2 {
@@ -156,7 +156,7 @@ func TestOpenSSLFollows(t *testing.T) {
 	}
 }
 
-func TestJavaFollows(t *testing.T) {
+func TestJavaInterop(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "java", "--list-modules").Output(); err != nil || !bytes.Contains(out, []byte("jdk.compiler")) {
 		t.Skip("no JDK is installed")
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestCertificateSaysWhoCalls(t *testing.T) {
+func TestCertificateIdentifiesTheCaller(t *testing.T) {
 	k := open(t, certs.Config{Dir: t.TempDir()})
 	for _, want := range []access.Principal{
 		{Name: "top", Role: access.Camera, Lines: []string{"L3"}, Station: "S1", Camera: "cam-1"},
@@ -46,7 +46,7 @@ func TestCertificateSaysWhoCalls(t *testing.T) {
 	}
 }
 
-func TestStrangersCertificatesAreRefused(t *testing.T) {
+func TestUntrustedCertificatesAreRefused(t *testing.T) {
 	k, other := open(t, certs.Config{Dir: t.TempDir()}), open(t, certs.Config{Dir: t.TempDir()})
 	admin := access.Principal{Name: "anna", Role: access.Admin}
 	if _, serverErr, clientErr := shake(t, k.Server(), knowing(t, k.Trust(), issue(t, other, admin))); serverErr == nil || clientErr == nil {

@@ -47,7 +47,7 @@ func TestCallersKnowTheNodeByItsHosts(t *testing.T) {
 	}
 	stranger := open(t, certs.Config{Dir: t.TempDir()})
 	if _, _, err := shake(t, k.Server(), knowing(t, stranger.Trust(), nil)); err == nil {
-		t.Error("a caller who trusts another CA took the node for his")
+		t.Error("a caller who trusts another CA took the node for a trusted one")
 	}
 	old := knowing(t, k.Trust(), nil)
 	old.MaxVersion = tls.VersionTLS12
@@ -149,7 +149,7 @@ func TestReplacedCAIsTrustedForAWhile(t *testing.T) {
 				t.Errorf("%s, credential %d without a certificate: got %v, %v; want in: %v", when, i, serverErr, clientErr, in[i])
 			}
 			anyone := knowing(t, c.trust, c.own)
-			anyone.InsecureSkipVerify = true // so that the server's word alone counts
+			anyone.InsecureSkipVerify = true // so that the server's check alone counts
 			if _, serverErr, _ := shake(t, k.Server(), anyone); (serverErr == nil) != in[i] {
 				t.Errorf("%s, the certificate of credential %d: got %v, want in: %v", when, i, serverErr, in[i])
 			}

@@ -7,7 +7,7 @@ import (
 )
 
 // Nobody is warned of what a program renews, until the program should have.
-func TestEndsSoon(t *testing.T) {
+func TestExpiresSoon(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, tc := range []struct {
 		name       string

@@ -48,7 +48,7 @@ func (m *memory) Import(_ context.Context, name, digest string, yaml []byte, tem
 	return len(revisions) + 1, nil
 }
 
-// bench is a folder under test, its store and its log.
+// bench matches evidenceer under test, its store and its log.
 type bench struct {
 	*testing.T
 	dir    string

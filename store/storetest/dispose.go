@@ -19,41 +19,41 @@ func disposition(t *testing.T, s Store) {
 	}
 	undo := inspection.Disposition{ID: "c", Kind: inspection.Withdrawn, Of: "b", Operator: "op-2", At: epoch.Add(time.Hour)}
 	for _, c := range []struct {
-		word inspection.Disposition
-		want inspection.Verdict
+		disposition inspection.Disposition
+		want        inspection.Verdict
 	}{{falseCall, inspection.Pass}, {escape, inspection.Fail}, {undo, inspection.Pass}} {
-		said, err := s.Dispose(t.Context(), id, c.word)
+		said, err := s.Dispose(t.Context(), id, c.disposition)
 		if err != nil || said.Effective.Verdict != c.want {
-			t.Fatalf("%s: got %s, %v; want %s", c.word.Kind, said.Effective.Verdict, err, c.want)
+			t.Fatalf("%s: got %s, %v; want %s", c.disposition.Kind, said.Effective.Verdict, err, c.want)
 		}
 		if got := get(t, s, Key(1)); got.Effective != said.Effective || got.Revision != said.Revision || !slices.Equal(got.Dispositions, said.Dispositions) {
-			t.Errorf("%s: the call gave %+v, the record is %+v", c.word.Kind, said, got)
+			t.Errorf("%s: the call gave %+v, the record is %+v", c.disposition.Kind, said, got)
 		}
 	}
 	before := get(t, s, Key(1))
 	if want := []inspection.Disposition{falseCall, escape, undo}; !slices.Equal(before.Dispositions, want) {
-		t.Errorf("got %+v, want every word as it was given: %+v", before.Dispositions, want)
+		t.Errorf("got %+v, want every disposition as it was given: %+v", before.Dispositions, want)
 	}
 	other := falseCall
 	other.Kind = inspection.RealDefect
 	for name, c := range map[string]struct {
-		word inspection.Disposition
-		want error
+		disposition inspection.Disposition
+		want        error
 	}{
-		"no such defect":          {inspection.Disposition{ID: "x", Kind: inspection.FalseCall, DefectID: 77, Operator: "op-1"}, inspection.ErrInvalid},
-		"no such judgement":       {inspection.Disposition{ID: "x", Kind: inspection.RealDefect, Judgement: 3, DefectID: 1, Operator: "op-1"}, inspection.ErrInvalid},
-		"nobody":                  {inspection.Disposition{ID: "x", Kind: inspection.JudgedGood}, inspection.ErrInvalid},
-		"no such word to undo":    {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "z", Operator: "op-1"}, inspection.ErrInvalid},
-		"undoes itself":           {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "x", Operator: "op-1"}, inspection.ErrInvalid},
-		"another word by that id": {other, inspection.ErrExists},
+		"no such defect":                 {inspection.Disposition{ID: "x", Kind: inspection.FalseCall, DefectID: 77, Operator: "op-1"}, inspection.ErrInvalid},
+		"no such judgement":              {inspection.Disposition{ID: "x", Kind: inspection.RealDefect, Judgement: 3, DefectID: 1, Operator: "op-1"}, inspection.ErrInvalid},
+		"nobody":                         {inspection.Disposition{ID: "x", Kind: inspection.JudgedGood}, inspection.ErrInvalid},
+		"no such disposition to undo":    {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "z", Operator: "op-1"}, inspection.ErrInvalid},
+		"undoes itself":                  {inspection.Disposition{ID: "x", Kind: inspection.Withdrawn, Of: "x", Operator: "op-1"}, inspection.ErrInvalid},
+		"another disposition by that id": {other, inspection.ErrExists},
 	} {
 		// The valid disposition in the same call must not be recorded either.
-		if _, err := s.Dispose(t.Context(), id, inspection.Disposition{ID: "y", Kind: inspection.JudgedBad, Operator: "op-1"}, c.word); !errors.Is(err, c.want) {
+		if _, err := s.Dispose(t.Context(), id, inspection.Disposition{ID: "y", Kind: inspection.JudgedBad, Operator: "op-1"}, c.disposition); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}
 	if got := get(t, s, Key(1)); got.Revision != before.Revision || len(got.Dispositions) != 3 {
-		t.Errorf("refused words left %+v, want %+v", got.Dispositions, before.Dispositions)
+		t.Errorf("refused dispositions left %+v, want %+v", got.Dispositions, before.Dispositions)
 	}
 	if _, err := s.Dispose(t.Context(), Key(2).ID(), falseCall); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("unknown result: got %v, want ErrNotFound", err)
@@ -76,7 +76,7 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 	}
 	first, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1))
 	if err != nil || first.Effective.Verdict != inspection.Pass || len(first.Dispositions) != 2 {
-		t.Errorf("false in both: got %s with %d words, %v; want PASS with 2", first.Effective.Verdict, len(first.Dispositions), err)
+		t.Errorf("false in both: got %s with %d dispositions, %v; want PASS with 2", first.Effective.Verdict, len(first.Dispositions), err)
 	}
 	again, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1), disposition("b", 1))
 	if err != nil || again.Revision != first.Revision || !slices.Equal(again.Dispositions, first.Dispositions) {
@@ -89,7 +89,7 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 		t.Fatal(err)
 	}
 	if r, err := s.Dispose(t.Context(), Key(1).ID(), good); err != nil || r.Effective.Verdict != inspection.Pass {
-		t.Errorf("the last word was said by a clock that was set back: got %s, %v; want PASS", r.Effective.Verdict, err)
+		t.Errorf("the last disposition was dated by a clock that was set back: got %s, %v; want PASS", r.Effective.Verdict, err)
 	}
 }
 

@@ -167,8 +167,8 @@ func partsOfEvidence(t *testing.T, s Store) {
 	if err := s.Append(t.Context(), b.Key, late); err != nil {
 		t.Fatal(err)
 	}
-	if after := step("a late word", inspection.Fail); after.Event <= before.Event {
-		t.Error("nobody is told of the late word")
+	if after := step("a late judgement", inspection.Fail); after.Event <= before.Event {
+		t.Error("nobody is notified of the late judgement")
 	}
 	if _, err := s.Dispose(t.Context(), b.Key.ID(), inspection.Disposition{ID: "1", Kind: inspection.FalseCall, Judgement: 1, DefectID: 1, Operator: "op"}); err != nil {
 		t.Fatal(err)
@@ -223,7 +223,7 @@ func closedParts(t *testing.T, s Store) {
 		return ids
 	}
 	if got := notified(); !slices.Equal(got, []string{"B PASS"}) {
-		t.Errorf("others are told of %v, want the complete part alone", got)
+		t.Errorf("consumers are notified of %v, want the complete part alone", got)
 	}
 	if n, err := s.CloseParts(t.Context()); err != nil || n != 1 { // the suite's epoch is long ago
 		t.Fatalf("closed %d, %v; want 1", n, err)
@@ -235,7 +235,7 @@ func closedParts(t *testing.T, s Store) {
 		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", p.Closed, p.Verdict, p.Missing())
 	}
 	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
-		t.Errorf("others are told of %v, want the closed part too", got)
+		t.Errorf("consumers are notified of %v, want the closed part too", got)
 	}
 	commit(t, s, of(shot{station: "S1", serial: "A", run: "r", view: "bottom", second: 500, verdict: inspection.Pass}))
 	if p := latest(t, s, "S1", "A"); p.Closed || !p.Complete || p.Verdict != inspection.Pass {

@@ -106,7 +106,7 @@ func anyOrder(t *testing.T, s Store) {
 		}
 		for _, r := range draw("s") {
 			if e := inspection.Effective(r.Judgements, r.Announced, r.Dispositions); e != r.Effective {
-				rt.Fatalf("frame %s: recorded %+v, its evidence folds to %+v", r.Frame.Key, r.Effective, e)
+				rt.Fatalf("frame %s: recorded %+v, its evidence gives %+v", r.Frame.Key, r.Effective, e)
 			}
 		}
 	})
@@ -153,7 +153,7 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 			opened(t, rt, s, inspection.Query{Session: session, Simulated: inspection.SimulatedInclude})
 			for _, r := range all(t, s, inspection.Query{Session: session, Simulated: inspection.SimulatedInclude}) {
 				if e := inspection.Effective(r.Judgements, r.Announced, r.Dispositions); e != r.Effective {
-					rt.Fatalf("frame %s: recorded %+v, its evidence folds to %+v", r.Frame.Key, r.Effective, e)
+					rt.Fatalf("frame %s: recorded %+v, its evidence gives %+v", r.Frame.Key, r.Effective, e)
 				}
 				was, known := before[r.Frame.Key]
 				before[r.Frame.Key] = r

@@ -137,7 +137,7 @@ func repeats(t *testing.T, s Store) {
 		t.Fatalf("a second node's judgement: got %+v, want it second, as duplicate", got.Judgements)
 	}
 	if got.Effective.Verdict != inspection.Fail {
-		t.Errorf("effective verdict: got %s, want the more careful FAIL", got.Effective.Verdict)
+		t.Errorf("effective verdict: got %s, want the stricter FAIL", got.Effective.Verdict)
 	}
 	if rs := all(t, s, inspection.Query{}); len(rs) != 1 {
 		t.Errorf("got %d results, want one", len(rs))

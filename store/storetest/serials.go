@@ -26,7 +26,7 @@ func laterSerials(t *testing.T, s Store) {
 		t.Fatal(err)
 	}
 	if p := setSerial(t, s, alone, "A"); p.ID != before.ID || p.Serial != "A" || p.Event <= before.Event {
-		t.Errorf("got %+v, want the same part with its serial, and others told of it", p)
+		t.Errorf("got %+v, want the same part with its serial, and consumers notified of it", p)
 	}
 	if p := setSerial(t, s, alone, "A"); p.Serial != "A" {
 		t.Errorf("said again: got %+v", p)
@@ -111,7 +111,7 @@ func partDispositions(t *testing.T, s Store) {
 	commit(t, s, of(shot{station: "S1", serial: "A", run: "r", view: "bottom", second: 1, verdict: inspection.Fail}))
 	before := latest(t, s, "S1", "A")
 	if before.Verdict != inspection.Fail {
-		t.Errorf("a frame that came after the word: got %s, want FAIL", before.Verdict)
+		t.Errorf("a frame that came after the disposition: got %s, want FAIL", before.Verdict)
 	}
 	if p, err := say(good); err != nil || p.Verdict != inspection.Fail {
 		t.Errorf("sent again after a frame that its author never saw: got %s, %v; want FAIL", p.Verdict, err)
@@ -119,17 +119,17 @@ func partDispositions(t *testing.T, s Store) {
 	good.ID, good.Revision = "both", before.Revision
 	p, err := say(good)
 	if err != nil || p.Verdict != inspection.Pass || p.Event <= before.Event {
-		t.Errorf("both are there: got %s, %v; want PASS, and others told", p.Verdict, err)
+		t.Errorf("both are there: got %s, %v; want PASS, and consumers notified", p.Verdict, err)
 	}
 	if r := get(t, s, top.Key); len(r.Dispositions) != 2 || r.Dispositions[0].Code != "FC-7" {
-		t.Errorf("the first frame has words %+v, want two, with their code", r.Dispositions)
+		t.Errorf("the first frame has dispositions %+v, want two, with their code", r.Dispositions)
 	}
 	page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
 	if err != nil || len(page.Parts) != 1 {
-		t.Errorf("others are told of %d states, %v; want 1", len(page.Parts), err)
+		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Parts), err)
 	}
 	if p, err := say(inspection.Disposition{ID: "2", Kind: inspection.Withdrawn, Of: "both", Operator: "op"}); err != nil || p.Verdict != inspection.Fail {
-		t.Errorf("the word is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
+		t.Errorf("the disposition is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
 	}
 	for _, d := range []inspection.Disposition{
 		{ID: "3", Kind: inspection.FalseCall, DefectID: 1, Operator: "op"}, {ID: "3", Kind: inspection.Withdrawn, Of: "none", Operator: "op"}, {ID: "3", Kind: inspection.JudgedGood},

@@ -1,6 +1,6 @@
 -- +goose Up
 -- Nodes of a cluster share one PostgreSQL now. The file of a former member lacks what the other nodes recorded, so the
--- next start holds its parts as after a restore (formerMember in copied.go).
+-- next start holds its parts as after a restore (formerMember in restore_detect.go).
 UPDATE database_file SET file_id = 'cluster'
 WHERE EXISTS (SELECT 1 FROM stores) OR EXISTS (SELECT 1 FROM claims) OR EXISTS (SELECT 1 FROM unfinished_serials)
     OR EXISTS (SELECT 1 FROM results WHERE keeper <> '' OR tried > 0);
