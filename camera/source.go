@@ -30,6 +30,8 @@ type Shot struct {
 	Name  string    // the file's name, or the place in a film: for people
 	Due   time.Time // when a paced source meant the picture to be there; zero where nothing keeps time
 	Frame inspection.Frame
+	// Chunks is nil unless the shot comes from a GenICam camera.
+	Chunks *Chunks
 	// Live marks a shot, or a gap, of a camera that cannot wait. A Stream never blocks on it, whatever its Policy.
 	Live bool
 

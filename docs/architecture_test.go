@@ -131,6 +131,12 @@ var importRules = []importRule{
 		},
 	},
 	{
+		// The one place with Aravis, see ADR 0041. yaml keeps the order of features.
+		path:     "camera/genicam",
+		internal: []string{"inspection", "camera"},
+		external: []string{"github.com/ebitengine/purego", "go.yaml.in/yaml/v3"},
+	},
+	{
 		path:     "camera/synthetic",
 		internal: []string{"inspection", "camera"},
 	},
@@ -165,7 +171,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/synthetic", "camera/video", "store/pgserver"},
+		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/genicam", "camera/synthetic", "camera/video", "store/pgserver"},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",

@@ -25,15 +25,20 @@ func ParseLevels(s string) (Levels, error) {
 	return l, nil
 }
 
-// table maps every sample to 8 bits: linear between the levels, rounded.
+// table is Table, or an error if no levels are stated.
 func (l Levels) table(bits string) (*[65536]byte, error) {
 	if l == (Levels{}) {
 		return nil, fmt.Errorf("%w: more than 8 bits a sample (%s) and no levels: state which values are black and white, such as 0:4095 for a camera of 12 bits", inspection.ErrImage, bits)
 	}
+	return l.Table(), nil
+}
+
+// Table maps every sample to 8 bits: linear between the levels, rounded. White must be above Black.
+func (l Levels) Table() *[65536]byte {
 	var t [65536]byte
 	span := l.White - l.Black
 	for v := range t {
 		t[v] = byte((min(max(v-l.Black, 0), span)*255 + span/2) / span)
 	}
-	return &t, nil
+	return &t
 }

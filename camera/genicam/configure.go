@@ -1,0 +1,217 @@
+package genicam
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+)
+
+// setup writes a Config to a camera. After the first error its methods do nothing.
+type setup struct {
+	nodes nodeMap
+	cfg   Config
+	notes []string
+	err   error
+}
+
+func (s *setup) fail(err error) {
+	if s.err == nil {
+		s.err = err
+	}
+}
+
+func (s *setup) note(text string) {
+	if text != "" {
+		s.notes = append(s.notes, text)
+	}
+}
+
+// set writes a feature that the camera must have.
+func (s *setup) set(name string, value any) {
+	if s.err == nil {
+		var note string
+		note, s.err = s.nodes.write(name, fmt.Sprint(value))
+		s.note(note)
+	}
+}
+
+// offer writes a feature if the camera has it and, for an enumeration, that entry.
+func (s *setup) offer(name string, value any) {
+	n := s.nodes.node(name)
+	if s.err == nil && n.available() && n.access() != "RO" &&
+		(n.kind != kindEnum || slices.Contains(s.entries(name), fmt.Sprint(value))) {
+		s.set(name, value)
+	}
+}
+
+func (s *setup) entries(name string) (entries []string) {
+	if s.err == nil {
+		entries, s.err = s.nodes.first(name).entries()
+	}
+	return entries
+}
+
+// text reads a feature; it is empty if the camera lacks it.
+func (s *setup) text(name string) (value string) {
+	if n := s.nodes.node(name); s.err == nil && n.available() {
+		value, s.err = n.text()
+	}
+	return value
+}
+
+// int reads a feature; it is 0 if the camera lacks it.
+func (s *setup) int(name string) int {
+	var value int64
+	if n := s.nodes.node(name); s.err == nil && n.available() {
+		value, s.err = n.int()
+	}
+	return int(value)
+}
+
+// configure writes all settings and returns the layout of the frames that the camera will send.
+func (s *setup) configure() (layout, error) {
+	// A camera that still acquires for its last user has its settings locked. An idle one may refuse the command.
+	if err := s.nodes.node("AcquisitionStop").execute(); isAway(err) {
+		return layout{}, err
+	}
+	s.offer("TLParamsLocked", 0)
+	if s.cfg.UserSet != "" {
+		s.set("UserSetSelector", s.cfg.UserSet)
+		s.set("UserSetLoad", "execute")
+	}
+	s.reset()
+	format := s.pixelFormat()
+	wanted := s.region()
+	s.trigger()
+	s.chunks()
+	for _, f := range s.cfg.Features {
+		if f.Name == "UserSetLoad" {
+			s.fail(invalid("UserSetLoad among the features would undo region, format and trigger: use user_set"))
+		}
+		if f.Name != "PixelFormat" {
+			s.set(f.Name, f.Value)
+		}
+	}
+	s.rate() // last: its range depends on region and exposure time
+	got := region{s.int("Width"), s.int("Height"), s.int("OffsetX"), s.int("OffsetY")}
+	if wanted != (region{}) && got != wanted {
+		s.fail(invalid("the features changed the region from %v to %v: state it as features too, after them", wanted, got))
+	}
+	code, name := uint32(s.int("PixelFormat")), s.text("PixelFormat")
+	if s.err != nil {
+		return layout{}, s.err
+	}
+	// A camera that renames its format for an odd offset has accounted for the moved Bayer pattern.
+	l, err := newLayout(code, got, name == format, s.cfg)
+	if errors.Is(err, errFormat) {
+		err = invalid("%w: replace %s by a Mono, Bayer, RGB8 or YUV422 format", err, name)
+	}
+	return l, err
+}
+
+// reset undoes what a viewer program may have left behind.
+func (s *setup) reset() {
+	s.offer("AcquisitionMode", "Continuous")
+	s.offer("TestPattern", "Off")
+	s.offer("TestImageSelector", "Off")
+	s.offer("OffsetX", 0)
+	s.offer("OffsetY", 0)
+	if s.cfg.UserSet != "" {
+		return
+	}
+	for _, name := range []string{"BinningHorizontal", "BinningVertical", "DecimationHorizontal", "DecimationVertical"} {
+		s.offer(name, 1)
+	}
+	s.offer("ReverseX", 0)
+	s.offer("ReverseY", 0)
+}
+
+// pixelFormat writes the format while the offsets are 0, so that its name is the sensor's own Bayer pattern.
+func (s *setup) pixelFormat() string {
+	format := s.cfg.PixelFormat
+	for _, f := range s.cfg.Features {
+		if f.Name == "PixelFormat" {
+			format = f.Value
+		}
+	}
+	if format == "" {
+		format = "Mono8"
+		offered := s.entries("PixelFormat")
+		colour := slices.IndexFunc(offered, func(name string) bool {
+			return slices.Contains(strings.Fields("BayerRG8 BayerGR8 BayerGB8 BayerBG8 RGB8 RGB8Packed BGR8 BGR8Packed"), name)
+		})
+		if colour >= 0 && slices.Contains(offered, format) {
+			s.note("this colour camera sends Mono8: to inspect colour, set a pixel format such as " + offered[colour])
+		} else if colour >= 0 {
+			format = offered[colour]
+		}
+	}
+	s.set("PixelFormat", format)
+	return format
+}
+
+func (s *setup) region() region {
+	r, _ := parseRegion(s.cfg.Region) // validated
+	if r == (region{}) {
+		for _, name := range []string{"Width", "Height"} {
+			if low, high, step := s.nodes.node(name).bounds(); !math.IsInf(high, 0) {
+				s.offer(name, int(high-math.Mod(high-max(low, 0), max(step, 1))))
+			}
+		}
+		return r
+	}
+	s.axis("Width", r.width, "OffsetX", r.x)
+	s.axis("Height", r.height, "OffsetY", r.y)
+	return r
+}
+
+func (s *setup) axis(sizeName string, size int, offsetName string, offset int) {
+	_, sensor, _ := s.nodes.node(sizeName).bounds()
+	s.set(sizeName, size)
+	if float64(size+offset) > sensor {
+		s.fail(invalid("%s %d puts the region off the sensor: use 0 to %d", offsetName, offset, int(sensor)-size))
+	}
+	if offset != 0 {
+		s.set(offsetName, offset)
+	}
+}
+
+// trigger turns every trigger off, and then the configured one on. Any that was left on stops the frames silently.
+func (s *setup) trigger() {
+	selectors := s.entries("TriggerSelector")
+	for _, selector := range selectors {
+		if selector != "LineStart" || s.cfg.UserSet == "" {
+			s.set("TriggerSelector", selector)
+			s.offer("TriggerMode", "Off")
+		}
+	}
+	for _, selector := range []string{"FrameStart", "FrameBurstStart", "ExposureStart", "AcquisitionStart"} {
+		if slices.Contains(selectors, selector) {
+			s.set("TriggerSelector", selector)
+			break
+		}
+	}
+	if s.cfg.freeRunning() {
+		s.offer("TriggerMode", "Off")
+		return
+	}
+	s.offer("AcquisitionFrameRateEnable", false) // a rate limit makes the camera ignore triggers
+	s.set("TriggerMode", "On")
+	if s.cfg.software() {
+		s.set("TriggerSource", "Software")
+		return
+	}
+	s.set("TriggerSource", s.cfg.Trigger)
+	if s.cfg.UserSet == "" {
+		s.offer("TriggerActivation", "RisingEdge")
+	}
+}
+
+func (s *setup) rate() {
+	if s.cfg.freeRunning() && s.cfg.Rate > 0 {
+		s.offer("AcquisitionFrameRateEnable", true)
+		s.set(s.nodes.first("AcquisitionFrameRate", "AcquisitionFrameRateAbs").name, s.cfg.Rate)
+	}
+}

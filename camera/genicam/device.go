@@ -1,0 +1,197 @@
+package genicam
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+)
+
+// Device identifies a camera.
+type Device struct {
+	ID       string // VENDOR-MODEL-SERIAL
+	Name     string // user-defined (DeviceUserID); GigE Vision only
+	Vendor   string
+	Model    string
+	Serial   string
+	Address  string // IPv4 address, or "USB3"
+	MAC      string // for USB3 Vision the GUID
+	Protocol string // GigEVision or USB3Vision
+	Busy     bool   // a program controls the camera, possibly this one; GigE Vision only
+}
+
+const gigEVision = "GigEVision"
+
+// Bootstrap registers of GigE Vision.
+const (
+	registerPrivilege  = 0x0a00
+	registerStreamPort = 0x0d00
+)
+
+// Matches reports whether name, as in Config.Device, selects d.
+func (d Device) Matches(name string) bool {
+	return name != "" && (slices.Contains([]string{d.ID, d.Name, d.Serial, d.Address}, name) || strings.EqualFold(d.MAC, name))
+}
+
+// discovery guards Aravis' device list, of which a process has one.
+var discovery sync.Mutex
+
+// Devices lists the connected cameras by ID. It broadcasts on every network interface and takes about a second.
+func Devices() ([]Device, error) {
+	if err := loadAravis(); err != nil {
+		return nil, err
+	}
+	discovery.Lock()
+	arv.Discover()
+	devices := make([]Device, arv.DeviceCount())
+	for i := range uint32(len(devices)) {
+		devices[i] = Device{
+			ID: printable(arv.DeviceID(i)), Vendor: printable(arv.DeviceVendor(i)), Model: printable(arv.DeviceModel(i)),
+			Serial:  printable(arv.DeviceSerial(i)),
+			Address: arv.DeviceAddress(i), MAC: arv.DeviceMAC(i), Protocol: arv.DeviceProtocol(i),
+		}
+	}
+	discovery.Unlock()
+	var probes sync.WaitGroup
+	for i, d := range devices {
+		if d.Protocol == gigEVision {
+			probes.Go(func() {
+				more, _ := probe(d.Address) // a camera in another subnet answers only the broadcast
+				devices[i].Name, devices[i].Busy = more.Name, more.Busy
+			})
+		}
+	}
+	probes.Wait()
+	slices.SortFunc(devices, func(a, b Device) int { return cmp.Compare(a.ID, b.ID) })
+	return devices, nil
+}
+
+// find returns the one camera that name selects. Aravis' own lookup is not used: it knows no bare serial numbers, and
+// takes one that consists of digits for an IP address.
+func find(name string) (Device, error) {
+	if err := loadAravis(); err != nil {
+		return Device{}, err
+	}
+	if address, err := netip.ParseAddr(name); err == nil && address.Is4() {
+		return probe(name)
+	}
+	devices, err := Devices()
+	if err != nil {
+		return Device{}, err
+	}
+	var seen []string
+	for _, d := range devices {
+		seen = append(seen, d.ID+" at "+d.Address)
+	}
+	found := "discovery found " + cmp.Or(strings.Join(seen, ", "), "no camera")
+	switch devices = slices.DeleteFunc(devices, func(d Device) bool { return !d.Matches(name) }); len(devices) {
+	case 0:
+		return Device{}, away(found)
+	case 1:
+		return devices[0], nil
+	}
+	return Device{}, invalid("%d cameras have this name (%s): use the serial number", len(devices), found)
+}
+
+// open connects to the camera and takes control if it is free. The caller releases the result with arv.Unref.
+func (d Device) open() (handle object, err error) {
+	if d.Protocol != gigEVision {
+		if err := try(func(e **gError) { handle = arv.OpenDevice(d.ID, e) }); err != nil {
+			return 0, fmt.Errorf("%w, or access is denied (%w): close that program, and check the udev rules", ErrBusy, err)
+		}
+		return handle, nil
+	}
+	route, err := dialControl(d.Address)
+	if err != nil {
+		return 0, err
+	}
+	defer route.Close()
+	host, _, _ := net.SplitHostPort(route.LocalAddr().String())
+	local, remote := arv.NewAddress(host), arv.NewAddress(d.Address)
+	defer arv.Unref(local)
+	defer arv.Unref(remote)
+	err = try(func(e **gError) { handle = arv.OpenGigE(local, remote, e) })
+	if err != nil && !errors.Is(err, ErrAway) {
+		err = away(err.Error())
+	}
+	return handle, err
+}
+
+func dialControl(address string) (net.Conn, error) {
+	conn, err := net.Dial("udp4", net.JoinHostPort(address, "3956"))
+	if err != nil {
+		return nil, away(err.Error())
+	}
+	return conn, nil
+}
+
+// probe asks a GigE Vision camera who it is and whether it is in use. Aravis cannot do that without trying to take
+// control.
+func probe(address string) (Device, error) {
+	conn, err := dialControl(address)
+	if err != nil {
+		return Device{}, err
+	}
+	defer conn.Close()
+	const discover, readRegister = 0x02, 0x80
+	identity, _ := exchange(conn, discover, nil)
+	d, ok := parseIdentity(identity)
+	if !ok {
+		return Device{}, away("no GigE Vision camera at " + address)
+	}
+	privilege, denied := exchange(conn, readRegister, binary.BigEndian.AppendUint32(nil, registerPrivilege))
+	d.Address, d.Busy = address, denied || len(privilege) == 4 && privilege[3]&3 != 0
+	return d, nil
+}
+
+// exchange sends a GVCP command and returns the payload of its acknowledgement, or nil.
+func exchange(conn net.Conn, command byte, payload []byte) (answer []byte, denied bool) {
+	request := append([]byte{0x42, 1, 0, command, 0, byte(len(payload)), 0, command}, payload...)
+	ack := make([]byte, 576)
+	for range 5 {
+		_ = conn.SetDeadline(time.Now().Add(500 * time.Millisecond))
+		_, _ = conn.Write(request) // a failure shows as no answer
+		for n, err := conn.Read(ack); err == nil; n, err = conn.Read(ack) {
+			if n >= 8 && ack[3] == command+1 {
+				return ack[8:n], binary.BigEndian.Uint16(ack) == 0x8006
+			}
+		}
+	}
+	return nil, false
+}
+
+// parseIdentity reads the payload of a GVCP discovery acknowledgement.
+func parseIdentity(data []byte) (Device, bool) {
+	if len(data) < 0xf8 {
+		return Device{}, false
+	}
+	text := func(at, size int) string {
+		field, _, _ := bytes.Cut(data[at:at+size], []byte{0})
+		return printable(string(field))
+	}
+	mac := net.HardwareAddr(data[0x0a:0x10]).String()
+	d := Device{
+		Vendor: text(0x48, 32), Model: text(0x68, 32), Serial: cmp.Or(text(0xd8, 16), mac), Name: text(0xe8, 16),
+		MAC: mac, Protocol: gigEVision,
+	}
+	d.ID = d.Vendor + "-" + d.Model + "-" + d.Serial
+	return d, true
+}
+
+// printable keeps a device's text from steering a terminal.
+func printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return -1
+		}
+		return r
+	}, s)
+}

@@ -1,0 +1,156 @@
+// Package gvtest is a GigE Vision camera for tests. It speaks GVCP and GVSP on a loopback address, and has what Aravis'
+// fake camera lacks: chosen images, chunk data, packet resend, chosen loss, and a plug. It shares no code with package
+// genicam.
+package gvtest
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"sync"
+	"testing"
+	"time"
+)
+
+const controlPort = 3956
+
+// Config describes a camera. The zero value sends 64x48 pixels at 25 frames/s; every byte of frame n is byte(n).
+type Config struct {
+	Serial, Name  string
+	Width, Height int     // of the sensor
+	Rate          float64 // frames/s when free-running
+	// Frames returns frame n, counted from 0 across outages. With ok false nothing is sent, and n is asked for again.
+	Frames func(n int) (frame Frame, ok bool)
+
+	Loss        float64 // share of stream packets that are lost, drawn with a fixed seed
+	Resend      bool    // the camera sends packets again on request
+	FirstID     uint64  // frame ID after power-on; 0 means 1
+	ExtendedIDs bool    // 64-bit frame IDs
+	LineScan    bool
+	LineChunks  bool // encoder and inputs for each scan line, by ChunkScanLineSelector
+	Colour      bool // offers colour formats too
+}
+
+// Frame is one frame and what happens to it.
+type Frame struct {
+	// Pixels are sent as they are, whatever region and format say. Nil: the right number of bytes, each byte(n).
+	Pixels []byte
+	// Encoder and Inputs are chunk values: one for the frame, or with Config.LineChunks one for each line.
+	Encoder, Inputs []int64
+	// Lose says whether a packet is lost, also when it is resent. Packet 0 is the leader, last the trailer.
+	Lose func(packet, last int) bool
+	// ID, unless 0, sets the camera's frame counter.
+	ID uint64
+	// Delay is how long the frame stays in the camera after its exposure.
+	Delay time.Duration
+}
+
+// Camera is a running camera. Its methods are safe for concurrent use.
+type Camera struct {
+	cfg             Config
+	control, stream *net.UDPConn
+	triggers        chan struct{}
+	done            chan struct{}
+
+	mu         sync.Mutex
+	memory     []byte
+	unplugged  bool
+	booted     time.Time
+	controller netip.AddrPort
+	heard      time.Time // from the controller
+	nextID     uint64
+	sent       int
+	damaged    map[int]bool
+	history    []block // for resends
+	random     *rand.Rand
+}
+
+// Start starts a camera on an address of its own, and stops it when the test ends. It answers discovery broadcasts only
+// under Isolate.
+func Start(t testing.TB, cfg Config) *Camera {
+	t.Helper()
+	cfg.Width, cfg.Height, cfg.Rate = cmp.Or(cfg.Width, 64), cmp.Or(cfg.Height, 48), cmp.Or(cfg.Rate, 25)
+	cfg.Serial = cmp.Or(cfg.Serial, fmt.Sprint(20000000+rand.IntN(10000000)))
+	c := &Camera{
+		cfg: cfg, triggers: make(chan struct{}, 4096), done: make(chan struct{}),
+		damaged: map[int]bool{}, random: rand.New(rand.NewPCG(1, 2)),
+	}
+	var running sync.WaitGroup
+	t.Cleanup(func() { close(c.done); running.Wait() })
+	listen := func(ip net.IP, port int) *net.UDPConn {
+		conn, err := listenUDP(&net.UDPAddr{IP: ip, Port: port})
+		if err != nil {
+			t.Fatalf("gvtest: %v", err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		return conn
+	}
+	ip := net.IPv4(127, byte(1+rand.IntN(254)), byte(rand.IntN(256)), byte(1+rand.IntN(254)))
+	c.control, c.stream = listen(ip, controlPort), listen(ip, 0)
+	c.boot()
+	if isolated() {
+		broadcasts := listen(net.IPv4bcast, controlPort)
+		running.Go(func() { c.serve(broadcasts) })
+	}
+	running.Go(func() { c.serve(c.control) })
+	running.Go(c.acquire)
+	return c
+}
+
+// Address returns the camera's IPv4 address.
+func (c *Camera) Address() string { return local(c.control).Addr().String() }
+
+func local(conn *net.UDPConn) netip.AddrPort {
+	return netip.MustParseAddrPort(conn.LocalAddr().String())
+}
+
+// Unplug cuts power and network.
+func (c *Camera) Unplug() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unplugged = true
+}
+
+// Plug restarts the camera with its factory settings.
+func (c *Camera) Plug() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.boot()
+}
+
+// Pulse is a rising edge on Line1.
+func (c *Camera) Pulse() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.trigger(sourceLine1)
+}
+
+// Sent returns the number of frames that were exposed, lost ones included.
+func (c *Camera) Sent() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sent
+}
+
+// Damaged reports whether frame n lost a packet when it was first sent.
+func (c *Camera) Damaged(n int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.damaged[n]
+}
+
+// Get returns the register of a feature. For an enumeration that is the entry's number.
+func (c *Camera) Get(feature string) uint32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.get(feature)
+}
+
+// Set changes the register of a feature behind the controller's back.
+func (c *Camera) Set(feature string, value uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.put(address(feature), value)
+}

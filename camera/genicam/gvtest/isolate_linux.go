@@ -1,0 +1,78 @@
+package gvtest
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+const isolatedEnv = "GVTEST_ISOLATED"
+
+func isolated() bool { return os.Getenv(isolatedEnv) != "" }
+
+// Isolate runs a top-level test again in a network namespace that has only loopback, so that discovery reaches no real
+// camera. It returns true there. In the outer process it returns false, and the test must return. The test is skipped
+// where namespaces are forbidden.
+func Isolate(t *testing.T) bool {
+	t.Helper()
+	if isolated() {
+		if err := loopbackUp(); err != nil {
+			t.Skipf("cannot use the network namespace: %v", err)
+		}
+		return true
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
+	cmd.Env = append(os.Environ(), isolatedEnv+"=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if os.Getuid() != 0 {
+		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
+		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
+		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
+	}
+	out, err := cmd.CombinedOutput()
+	switch {
+	case cmd.ProcessState == nil:
+		t.Skipf("cannot create a network namespace: %v", err)
+	case err != nil:
+		t.Fatalf("%v\n%s", err, out)
+	case !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")):
+		t.Skipf("%s", out)
+	}
+	t.Logf("%s", out)
+	return false
+}
+
+func loopbackUp() error {
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(fd)
+	request, err := unix.NewIfreq("lo")
+	if err != nil {
+		return err
+	}
+	request.SetUint16(unix.IFF_UP)
+	return unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, request)
+}
+
+// listenUDP lets several cameras share the broadcast address.
+func listenUDP(address *net.UDPAddr) (*net.UDPConn, error) {
+	if !address.IP.Equal(net.IPv4bcast) {
+		return net.ListenUDP("udp4", address)
+	}
+	shared := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) (err error) {
+		failed := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1) })
+		return errors.Join(failed, err)
+	}}
+	conn, err := shared.ListenPacket(context.Background(), "udp4", address.String())
+	udp, _ := conn.(*net.UDPConn)
+	return udp, err
+}

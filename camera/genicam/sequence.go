@@ -1,0 +1,50 @@
+package genicam
+
+import "math"
+
+const (
+	// noID is written into each empty buffer. A frame whose first packet is lost keeps it, not an older frame's ID.
+	noID = math.MaxUint64
+	// maxStep is the largest step between IDs that counts as loss: half of the 16-bit circle.
+	maxStep = 1 << 15
+)
+
+// sequence finds lost frames by their IDs. Aravis' own counters count gaps and packets, not frames.
+type sequence struct {
+	started  bool
+	last     uint64
+	reported uint64 // gaps without an ID since last
+	strayed  bool
+	stray    uint64 // the previous ID, if it was out of order
+}
+
+// step is the distance between two IDs. 16-bit IDs skip 0; 64-bit IDs do not wrap.
+func step(from, to uint64) uint64 {
+	if to < from && from <= math.MaxUint16 {
+		return max(to, 1) + math.MaxUint16 - from
+	}
+	return to - from
+}
+
+func follows(from, to uint64) bool { return step(from, to) >= 1 && step(from, to) <= maxStep }
+
+// next takes the ID of a frame, whole or not, and returns how many frames before it are lost and not yet reported. A
+// frame that is not in order may be an old one. If the next one follows it, the camera has restarted its count.
+func (s *sequence) next(id uint64) (lost uint64, inOrder bool) {
+	switch {
+	case id == noID:
+		s.reported++
+		return 0, true
+	case !s.started:
+	case follows(s.last, id):
+		lost = step(s.last, id) - 1
+	case s.strayed && follows(s.stray, id):
+		lost = step(s.stray, id) - 1
+	default:
+		s.strayed, s.stray = true, id
+		return 0, false
+	}
+	lost -= min(lost, s.reported)
+	*s = sequence{started: true, last: id}
+	return lost, true
+}

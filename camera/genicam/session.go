@@ -1,0 +1,185 @@
+package genicam
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	watchEvery = 250 * time.Millisecond
+	maxPayload = 1 << 30
+)
+
+// session is one connection to a camera. After an outage only a new Aravis object streams, so nothing is reused.
+type session struct {
+	setup
+	device         Device
+	handle, stream object
+	reader         *chunkReader // nil without chunk data
+	layout         layout
+	payload        int // bytes of a buffer
+	buffers        int
+	lineScan       bool
+	exposure       time.Duration // at the start
+	transport      string
+	tickRate       uint64 // of the camera's clock, in Hz
+	started        time.Time
+	clock          clock
+
+	control sync.Mutex // guards nodes once the acquisition runs
+}
+
+// connect configures the camera and starts the acquisition.
+func connect(cfg Config) (*session, error) {
+	device, err := find(cfg.Device)
+	if err != nil {
+		return nil, err
+	}
+	handle, err := device.open()
+	if err != nil && !device.Busy {
+		return nil, err
+	}
+	s := &session{setup: setup{cfg: cfg}, device: device, handle: handle, tickRate: 1e9}
+	if err != nil || s.gigE() && arv.IsController(handle) == 0 {
+		err = fmt.Errorf("%w: close the viewer or the other agent; after a crash, wait a few seconds", ErrBusy)
+	} else {
+		err = s.start()
+	}
+	if err != nil {
+		s.close(false)
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *session) gigE() bool { return s.device.Protocol == gigEVision }
+
+func (s *session) start() (err error) {
+	s.nodes = nodeMap(arv.NodeMap(s.handle))
+	if s.layout, err = s.configure(); err != nil {
+		return err
+	}
+	s.payload, s.lineScan = s.int("PayloadSize"), s.text("DeviceScanType") == "Linescan"
+	if l := s.layout; min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24 || s.payload < l.size(0) || s.payload > maxPayload {
+		s.fail(invalid("PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region", s.payload, l.region))
+	}
+	if s.err != nil {
+		return s.err
+	}
+	microseconds, _ := s.nodes.first("ExposureTime", "ExposureTimeAbs").float()
+	s.exposure = time.Duration(microseconds * 1e3)
+	if s.cfg.usesChunks() {
+		s.reader = newChunkReader(s.handle, s.cfg)
+	}
+	if s.gigE() {
+		s.tickRate, _ = get(arv.TickRate, s.handle) // 0: the camera has no clock
+		err = s.openGigEStream()
+	} else {
+		s.transport, err = "USB", s.openStream()
+	}
+	if err != nil {
+		return err
+	}
+	s.latch()
+	s.offer("TLParamsLocked", 1)
+	s.started = time.Now()
+	s.set("AcquisitionStart", "execute")
+	return s.err
+}
+
+// openStream creates the stream, with buffers for the region and format that were just written.
+func (s *session) openStream() error {
+	if err := try(func(e **gError) { s.stream = arv.NewStream(s.handle, 0, 0, e) }); err != nil {
+		return fmt.Errorf("open the stream: %w", err)
+	}
+	if s.buffers = s.cfg.Buffers; s.buffers == 0 {
+		s.buffers = min(max(256<<20/s.payload, 8), 128)
+	}
+	for range s.buffers {
+		s.recycle(arv.NewBuffer(uintptr(s.payload)))
+	}
+	return nil
+}
+
+func (s *session) recycle(buffer object) {
+	arv.SetFrameID(buffer, noID)
+	arv.Push(s.stream, buffer)
+}
+
+// watch returns when the camera is lost. To the receiver, a lost camera looks like one that waits for a trigger.
+func (s *session) watch(ctx context.Context) error {
+	for sleep(ctx, watchEvery) {
+		if err := s.alive(); err != nil {
+			return err
+		}
+		s.latch()
+	}
+	return nil
+}
+
+// alive asks the camera itself: Aravis' controller flag follows its heartbeat, which gives up only after 5 s, and stays
+// set if another program takes a restarted camera.
+func (s *session) alive() error {
+	read := func(register uint64) (value uint32, err error) {
+		err = try(func(e **gError) { arv.ReadRegister(s.handle, register, &value, e) })
+		return value, err
+	}
+	if !s.gigE() {
+		_, err := read(0)
+		return err
+	}
+	port, err := read(registerStreamPort)
+	if err == nil && (uint16(port) != arv.StreamPort(s.stream) || arv.IsController(s.handle) == 0) {
+		return errors.New("the camera has restarted or dropped the connection: check its power and its cable")
+	}
+	return err
+}
+
+// latch compares the camera's clock with this computer's, if the camera can.
+func (s *session) latch() {
+	s.control.Lock()
+	defer s.control.Unlock()
+	command := s.nodes.first("GevTimestampControlLatch", "TimestampLatch")
+	before := time.Now()
+	if s.tickRate == 0 || command.execute() != nil {
+		return
+	}
+	after := time.Now()
+	if ticks, err := s.nodes.first("GevTimestampValue", "TimestampLatchValue").int(); err == nil {
+		rate := int64(s.tickRate)
+		s.clock.observe(before, after, ticks/rate*1e9+ticks%rate*1e9/rate)
+	}
+}
+
+func (s *session) execute(command string) error {
+	s.control.Lock()
+	defer s.control.Unlock()
+	return s.nodes.node(command).execute()
+}
+
+// close releases the camera. stop is false where a command would only run into its timeout.
+func (s *session) close(stop bool) {
+	if stop && s.execute("AcquisitionStop") == nil {
+		s.offer("TLParamsLocked", 0)
+	}
+	if s.reader != nil {
+		arv.Unref(s.reader.nodes)
+	}
+	for _, o := range []object{s.stream, s.handle} {
+		if o != 0 {
+			arv.Unref(o)
+		}
+	}
+}
+
+// sleep reports whether d passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,79 @@
+package genicam
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// Values of Config.Socket.
+const (
+	socketUDP    = "udp"
+	socketPacket = "packet"
+)
+
+// neededBuffer is the smallest socket buffer in bytes that gives no cause for a warning.
+func neededBuffer(payload int) int { return max(4<<20, payload) }
+
+// wantedBuffer also outlasts a receiving thread that gets no CPU for a while.
+func wantedBuffer(payload int) int { return min(max(32<<20, 4*payload), 1<<29) }
+
+// chooseSocket prefers UDP, because the packet socket hands packets over up to 5 ms late.
+func chooseSocket(configured string, payload, granted int, permitted bool) (string, error) {
+	switch {
+	case configured == socketPacket && !permitted:
+		return "", invalid("the packet socket needs CAP_NET_RAW: run `sudo setcap cap_net_raw+ep` on this program")
+	case configured == "" && permitted && granted < neededBuffer(payload):
+		return socketPacket, nil
+	}
+	return cmp.Or(configured, socketUDP), nil
+}
+
+// bufferAdvice returns what to do about a UDP buffer that is too small, or "".
+func bufferAdvice(payload, granted int) string {
+	if granted >= neededBuffer(payload) {
+		return ""
+	}
+	return fmt.Sprintf("the UDP socket's buffer has %d KiB and needs %d KiB, so frames may be lost: run "+
+		"`sudo sysctl -w net.core.rmem_max=%d`, or give this program CAP_NET_RAW for the packet socket",
+		granted>>10, neededBuffer(payload)>>10, wantedBuffer(payload))
+}
+
+// openGigEStream creates the stream on a suitable socket.
+func (s *session) openGigEStream() error {
+	wanted := wantedBuffer(s.payload)
+	granted := grantedBuffer(wanted)
+	socket, err := chooseSocket(s.cfg.Socket, s.payload, granted, packetSocketPermitted())
+	if err != nil {
+		return err
+	}
+	if socket == socketUDP {
+		arv.StreamOptions(s.handle, packetSocketDisabled)
+	}
+	if err := s.openStream(); err != nil {
+		return err
+	}
+	s.transport = "packet socket"
+	if socket == socketUDP {
+		if got := growStreamBuffer(int(arv.StreamPort(s.stream)), wanted); got > 0 {
+			granted = got
+		} else {
+			arv.SetProperty(s.stream, "socket-buffer-size", uint32(wanted), 0)
+		}
+		s.transport = fmt.Sprintf("UDP socket with a buffer of %d KiB", granted>>10)
+		s.note(bufferAdvice(s.payload, granted))
+	}
+
+	resend, timeout := !s.lineScan, 200*time.Millisecond
+	if s.cfg.Resend != nil {
+		resend = *s.cfg.Resend
+	}
+	if !resend {
+		arv.SetProperty(s.stream, "packet-resend", resendNever, 0)
+		if s.lineScan {
+			timeout = time.Hour // without resend, the next strip ends an incomplete one
+		}
+	}
+	arv.SetProperty(s.stream, "frame-retention", uint32(cmp.Or(s.cfg.FrameTimeout, timeout).Microseconds()), 0)
+	return nil
+}

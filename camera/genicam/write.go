@@ -1,0 +1,93 @@
+package genicam
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// maxRounding is the relative change of a float that counts as rounding. Cameras rarely state the step: an exposure
+// time moves in sensor rows.
+const maxRounding = 0.1
+
+func isAway(err error) bool { return errors.Is(err, ErrAway) }
+
+// write sets a feature and reads it back; Aravis checks nothing. note is set if the camera rounded the value.
+func (m nodeMap) write(name, value string) (note string, err error) {
+	n := m.node(name)
+	switch {
+	case n.kind == "" || n.kind == kindCategory:
+		return "", m.unknown(name)
+	case !n.available():
+		return "", invalid("feature %s is not available now: set the feature that enables it first", name)
+	case n.kind == kindCommand && value != "execute":
+		return "", invalid("%s is a command: give it the value execute", name)
+	case n.kind == kindCommand:
+		return "", n.execute()
+	}
+	canonical, ok := n.parse(value)
+	if !ok {
+		return "", n.refused(value, "is out of range")
+	}
+	// A locked feature that has the value already is no fault.
+	writeErr := try(func(e **gError) { arv.SetText(n.handle, canonical, e) })
+	if isAway(writeErr) || n.access() == "WO" {
+		return "", writeErr
+	}
+	return n.readBack(canonical, writeErr)
+}
+
+func (n node) readBack(value string, writeErr error) (note string, err error) {
+	got, err := n.text()
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("read %s back: %w", n.name, err)
+	case got == value:
+		return "", nil
+	case n.access() == "RO":
+		return "", invalid("%s is read-only and stays %s: remove it, or first turn off what locks it", n.name, got)
+	case writeErr != nil:
+		return "", n.refused(value, fmt.Sprintf("was refused (%v)", writeErr))
+	case value == "Once" && got == "Off": // an automatic adjustment that has finished
+		return "", nil
+	case n.rounded(value, got):
+		return strings.TrimSpace(fmt.Sprintf("the camera rounded %s from %s to %s %s", n.name, value, got, n.unit())), nil
+	}
+	return "", n.refused(value, "was not taken, the camera has "+got)
+}
+
+func (n node) refused(value, why string) error {
+	allowed := cmp.Or(n.allowed(), "another "+strings.ToLower(n.kind))
+	return invalid("%s %s %s: use %s", n.name, value, why, strings.TrimSpace(allowed+" "+n.unit()))
+}
+
+// parse returns value as text would read it, and whether it is in range. Aravis would read 0800 as octal.
+func (n node) parse(value string) (string, bool) {
+	low, high, step := n.bounds()
+	switch n.kind {
+	case kindBoolean:
+		v, err := strconv.ParseBool(value)
+		return strconv.FormatBool(v), err == nil
+	case kindFloat:
+		v, err := strconv.ParseFloat(value, 64)
+		return decimal(v), err == nil && v >= low && v <= high
+	case kindInteger:
+		v, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			v, err = strconv.ParseInt(value, 0, 64)
+		}
+		onStep := step <= 1 || math.IsInf(low, 0) || (v-int64(low))%int64(step) == 0
+		return strconv.FormatInt(v, 10), err == nil && float64(v) >= low && float64(v) <= high && onStep
+	}
+	return value, true
+}
+
+func (n node) rounded(asked, got string) bool {
+	a, _ := strconv.ParseFloat(asked, 64)
+	b, _ := strconv.ParseFloat(got, 64)
+	_, _, step := n.bounds()
+	return n.kind == kindFloat && math.Abs(a-b) <= max(step, maxRounding*math.Abs(a))
+}

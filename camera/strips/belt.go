@@ -1,0 +1,152 @@
+package strips
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// odometer turns encoder values into line numbers. Line 0 is the first that it saw.
+type odometer struct {
+	cfg       Config
+	value     int64
+	travelled int64 // counts
+}
+
+// line returns the number of the line at an encoder value. Jitter below a line does not move it from expected.
+func (o *odometer) line(value, expected int64) int64 {
+	o.travelled += o.cfg.counts(o.value, value)
+	o.value = value
+	exact := float64(o.travelled) / o.cfg.CountsPerLine
+	if math.Abs(exact-float64(expected)) < 0.75 {
+		return expected
+	}
+	return int64(math.Round(exact))
+}
+
+// span holds the new lines [from, to) of a strip that has only the position of its first line.
+type span struct {
+	from, to int64
+	repeated int64 // lines at its end that the belt passed again
+	doubtful bool
+}
+
+type row struct {
+	pixels []byte
+	span   *span // nil if the line had a position of its own
+}
+
+// belt holds the scanned lines by number.
+type belt struct {
+	tolerance int
+	rows      map[int64]row
+	tail      int64   // no row lies before it
+	head      int64   // the first line not yet scanned
+	next      int64   // where the next strip starts if the belt runs on
+	open      []*span // not yet confirmed by a later position, in order
+}
+
+func pixelsOf(im inspection.Image, y int) []byte {
+	return im.Data.Bytes()[y*im.Stride:][:im.Width*im.PixelFormat.BytesPerPixel()]
+}
+
+// put keeps a line, unless the belt has been there before.
+func (b *belt) put(line int64, pixels []byte, s *span) {
+	b.next = line + 1
+	if line >= b.head {
+		b.rows[line], b.head = row{bytes.Clone(pixels), s}, line+1
+	} else if kept := b.rows[line]; slices.Contains(b.open, kept.span) && !b.alike(kept.pixels, pixels) {
+		kept.span.doubtful = true
+	}
+}
+
+// putStrip adds consecutive lines from first on. lost is the number of lines in the strips that were lost before it.
+func (b *belt) putStrip(first int64, im inspection.Image, lost int64) {
+	// A strip that made no progress is scanned again in full, so nothing needs to be assumed about it.
+	for n := len(b.open); n > 0 && b.open[n-1].from >= first; n-- {
+		for ; b.head > b.open[n-1].from; b.head-- {
+			delete(b.rows, b.head-1)
+		}
+		b.open = b.open[:n-1]
+	}
+	for _, s := range b.open {
+		skipped := first > b.next+lost // the camera missed line triggers, nobody knows where
+		unchecked := lost > 0 && (first != b.next+lost || s.repeated > 0)
+		s.doubtful = s.doubtful || skipped || unchecked
+		s.repeated = max(s.repeated, s.to-first)
+	}
+	b.open = slices.DeleteFunc(b.open, func(s *span) bool { return s.to <= first })
+	s := &span{from: max(first, b.head), to: first + int64(im.Height)}
+	for y := range im.Height {
+		b.put(first+int64(y), pixelsOf(im, y), s)
+	}
+	if s.from < s.to {
+		b.open = append(b.open, s)
+	}
+}
+
+// settled returns the line before which nothing changes any more.
+func (b *belt) settled() int64 {
+	if len(b.open) > 0 {
+		return b.open[0].from
+	}
+	return b.head
+}
+
+func (b *belt) forget(before int64) {
+	for ; b.tail < before; b.tail++ {
+		delete(b.rows, b.tail)
+	}
+}
+
+func (b *belt) alike(x, y []byte) bool {
+	return slices.EqualFunc(x, y, func(p, q byte) bool { return int(max(p, q)-min(p, q)) <= b.tolerance })
+}
+
+// plain reports whether the lines [from, to) all look the same.
+func (b *belt) plain(from, to int64) bool {
+	for line := from + 1; line < to; line++ {
+		if !b.alike(b.rows[from].pixels, b.rows[line].pixels) {
+			return false
+		}
+	}
+	return true
+}
+
+// missing names the part's lines that were not scanned, or returns "".
+func (b *belt) missing(p *part) string {
+	return b.name(p, func(r row) bool { return r.pixels == nil })
+}
+
+// doubtful names the part's lines that may be misplaced, or returns "".
+func (b *belt) doubtful(p *part) string {
+	// Plain repeated lines match wherever the belt turned. The end of the part may then lie behind its image.
+	last := b.rows[p.to-1].span
+	displaced := last != nil && last.repeated > 0 && b.plain(last.to-last.repeated, last.to) &&
+		!b.plain(p.to-1, min(p.to+last.repeated, last.to))
+	return b.name(p, func(r row) bool {
+		return r.span != nil && (r.span.doubtful || displaced && r.span == last || slices.Contains(b.open, r.span))
+	})
+}
+
+// name lists the ranges of lines that match, counted from the part's first line.
+func (b *belt) name(p *part, match func(row) bool) string {
+	var ranges []string
+	for line := p.from; line < p.to; line++ {
+		first := line
+		for line < p.to && match(b.rows[line]) {
+			line++
+		}
+		if line > first {
+			ranges = append(ranges, fmt.Sprintf("%d-%d", first-p.from, line-1-p.from))
+		}
+	}
+	if len(ranges) > 4 {
+		ranges = append(ranges[:4], "and more")
+	}
+	return strings.Join(ranges, ", ")
+}

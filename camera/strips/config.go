@@ -1,0 +1,103 @@
+// Package strips assembles the strips of a line-scan camera into one image for each part.
+//
+// Encoder positions decide, never time. Lines that a stopped or reversing belt repeats are cut out. A part with a line
+// that is missing, or whose position is in doubt, is one camera.ErrShot; its neighbours are not affected.
+//
+// With a position for each line (camera.Chunks.Positions) this is exact for any movement. With only the position of a
+// strip's first line (Frame.Encoder), a strip counts once the next position confirms it, and repeated lines are cut
+// only if they look like the lines that are kept: the positions do not say where in the strip the belt turned.
+//
+// The package knows no camera protocol and no node.
+package strips
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const maxLines = 1 << 22
+
+// Config says where parts lie on the belt. Distances are in scan lines. Exactly one of Input and Pitch is set.
+type Config struct {
+	// CountsPerLine is the encoder's step from one line to the next; negative if it counts down. Required.
+	CountsPerLine float64 `yaml:"counts_per_line"`
+	// EncoderBits is the width at which the counter overflows. 0: 32.
+	EncoderBits int `yaml:"encoder_bits,omitempty"`
+
+	// Input is the bit of ChunkLineStatusAll whose rising edge begins a part. If the camera samples it only once a
+	// strip, the image begins with the strip before the edge and is one strip longer than Length.
+	Input *int `yaml:"input,omitempty"`
+	// Offset is the distance from that edge to the image's first line. It may be negative.
+	Offset int `yaml:"offset,omitempty"`
+	// Holdoff is the distance after an edge in which further edges are ignored, such as those of holes in the part.
+	Holdoff int `yaml:"holdoff,omitempty"`
+	// Pitch is the distance from one part's start to the next.
+	Pitch float64 `yaml:"pitch,omitempty"`
+	// Origin is an encoder value at which a part starts, with Pitch.
+	Origin int64 `yaml:"origin,omitempty"`
+
+	// Length is the number of lines of a part. 0, for endless material: Pitch plus Overlap.
+	Length int `yaml:"length,omitempty"`
+	// Overlap is the number of lines that neighbouring views share at least. 0: 64.
+	Overlap int `yaml:"overlap,omitempty"`
+	// MaxBytes is the largest image; a larger part becomes views. 0: 63 MiB, for a node's default limits.frame_bytes.
+	MaxBytes int `yaml:"max_bytes,omitempty"`
+
+	// MaxReverse is how far the belt may run back; more is taken for a reset of the encoder. 0: four times Length.
+	MaxReverse int `yaml:"max_reverse,omitempty"`
+	// Tolerance is by how many grey values a pixel of a repeated line may differ from the kept one, where lines have
+	// no positions of their own. 0: 16.
+	Tolerance int `yaml:"tolerance,omitempty"`
+}
+
+func (c Config) withDefaults() Config {
+	c.EncoderBits, c.Overlap, c.Tolerance = cmp.Or(c.EncoderBits, 32), cmp.Or(c.Overlap, 64), cmp.Or(c.Tolerance, 16)
+	if c.Length == 0 && c.Pitch > 0 {
+		c.Length = int(math.Ceil(c.Pitch)) + c.Overlap
+	}
+	c.MaxBytes, c.MaxReverse = cmp.Or(c.MaxBytes, 63<<20), cmp.Or(c.MaxReverse, 4*c.Length)
+	return c
+}
+
+// Validate names every setting that cannot work. Errors wrap inspection.ErrInvalid.
+func (c Config) Validate() error {
+	c = c.withDefaults()
+	var errs []error
+	require := func(ok bool, format string, args ...any) {
+		if !ok {
+			errs = append(errs, fmt.Errorf("%w: %s", inspection.ErrInvalid, fmt.Sprintf(format, args...)))
+		}
+	}
+	within := func(name string, value, low, high int) {
+		require(value >= low && value <= high, "%s is %d: use %d to %d", name, value, low, high)
+	}
+	counts := math.Abs(c.CountsPerLine)
+	require(counts >= 1 && counts <= 1e6, "counts_per_line is %v: give the encoder's step for one line, 1 or more", c.CountsPerLine)
+	require((c.Input != nil) != (c.Pitch != 0), "say where a part begins: set either input or pitch")
+	if c.Input != nil {
+		within("input", *c.Input, 0, 63)
+		require(c.Origin == 0, "origin belongs to pitch: with input, use offset")
+	} else if c.Pitch != 0 {
+		require(c.Pitch >= 1 && c.Pitch <= maxLines, "pitch is %v: use 1 to %d", c.Pitch, maxLines)
+		require(c.Offset == 0 && c.Holdoff == 0, "offset and holdoff belong to input: with pitch, use origin")
+	}
+	within("encoder_bits", c.EncoderBits, 8, 64)
+	within("length", c.Length, 1, maxLines)
+	within("offset", c.Offset, min(1-c.Length, 0), maxLines)
+	within("holdoff", c.Holdoff, 0, max(c.Length, 0))
+	within("overlap", c.Overlap, 1, maxLines)
+	within("max_bytes", c.MaxBytes, 1, math.MaxInt32)
+	within("max_reverse", c.MaxReverse, 0, 4*maxLines)
+	within("tolerance", c.Tolerance, 1, 255)
+	return errors.Join(errs...)
+}
+
+// counts returns the shorter way from one encoder value to another, across an overflow.
+func (c Config) counts(from, to int64) int64 {
+	unused := 64 - c.EncoderBits
+	return (to - from) << unused >> unused
+}

@@ -1,0 +1,119 @@
+package strips
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+)
+
+var errTooLong = errors.New("the part is longer than its image, or two parts touch: raise length, or space the parts")
+
+// part is the lines [from, to) of the belt.
+type part struct {
+	from, to int64
+	fault    error // why it gets no image, whatever its lines
+}
+
+// finder finds where parts begin.
+type finder struct {
+	cfg     Config
+	pending []*part // in order
+
+	origin float64 // by pitch: the line of part 0
+	index  float64 // and the number of the next part
+
+	sampled  int64 // by input: the line of the last sample
+	high     bool  // its level
+	edge     int64 // the line at which the last part was first seen
+	rose     *part // that part, while the input has been seen high since its edge
+	shortest int64 // pulse so far, in lines; 0: none yet
+}
+
+// newFinder starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
+func newFinder(cfg Config, encoder, unseen int64) *finder {
+	f := &finder{cfg: cfg, sampled: -unseen - 1, edge: math.MinInt32}
+	if cfg.Input == nil {
+		f.origin = float64(cfg.counts(encoder, cfg.Origin)) / cfg.CountsPerLine
+		f.index = math.Ceil((float64(1-unseen-int64(cfg.Length)) - f.origin) / cfg.Pitch)
+	}
+	return f
+}
+
+// advance adds the parts of a fixed pitch that begin before head.
+func (f *finder) advance(head int64) {
+	for ; f.cfg.Input == nil; f.index++ {
+		from := int64(math.Round(f.origin + f.index*f.cfg.Pitch))
+		if from >= head {
+			return
+		}
+		f.pending = append(f.pending, &part{from: from, to: from + int64(f.cfg.Length)})
+	}
+}
+
+// sample takes the input levels at a line. Samples are every lines apart unless strips were lost.
+func (f *finder) sample(line, inputs, every int64) {
+	if line <= f.sampled {
+		return
+	}
+	high := inputs>>*f.cfg.Input&1 != 0
+	switch {
+	case line-f.sampled > every || f.sampled < 0:
+		f.bridge(line, high)
+	case high && !f.high && line >= f.edge+int64(f.cfg.Holdoff):
+		f.rose = f.begin(line, nil)
+		if every > 1 {
+			f.rose.from -= every
+		}
+	case !high && f.rose != nil:
+		width := f.sampled + 1 - f.edge
+		f.shortest, f.rose = min(cmp.Or(f.shortest, width), width), nil
+	}
+	if reach := int64(f.cfg.Length + min(f.cfg.Offset, 0)); high && line >= f.edge+reach {
+		// What follows is a gap too, for each length: an input that is stuck must not hide parts.
+		if n := len(f.pending); n > 0 {
+			f.pending[n-1].fault = cmp.Or(f.pending[n-1].fault, errTooLong)
+		}
+		f.begin(line, errTooLong)
+	}
+	f.sampled, f.high = line, high
+}
+
+// bridge reports a part if one can have begun between the last sample and line.
+func (f *finder) bridge(line int64, high bool) {
+	earliest := max(f.sampled+1, f.edge+max(int64(f.cfg.Holdoff), f.shortest))
+	if f.shortest == 0 && f.high {
+		earliest = max(earliest, f.edge+int64(f.cfg.Length))
+	}
+	unseen := line - f.sampled - 1
+	f.rose = nil
+	switch {
+	case high && f.sampled < 0:
+		f.begin(line, errors.New("the part's first lines passed before the scan began: inspect it again"))
+	case high && (earliest <= line || !f.high && line >= f.edge+int64(f.cfg.Holdoff)):
+		f.begin(line, fmt.Errorf("the part began in %d lines that are missing: check the camera's lost frames", unseen))
+	case !high && line-earliest >= max(f.shortest, 1):
+		f.pending = append(f.pending, &part{line, line,
+			fmt.Errorf("parts may have begun in %d lines that are missing: check the camera's lost frames", unseen)})
+	}
+}
+
+func (f *finder) begin(edge int64, fault error) *part {
+	from := edge + int64(f.cfg.Offset)
+	p := &part{from, from + int64(f.cfg.Length), fault}
+	f.pending, f.edge, f.rose = append(f.pending, p), edge, nil
+	return p
+}
+
+// take removes and returns the first part if all is known about it, else nil.
+func (f *finder) take(settled int64) *part {
+	if f.cfg.Input != nil && f.high {
+		settled = min(settled, f.sampled) // the next sample may show that the part is too long
+	}
+	if len(f.pending) == 0 || f.pending[0].to > settled {
+		return nil
+	}
+	p := f.pending[0]
+	f.pending = f.pending[1:]
+	return p
+}
