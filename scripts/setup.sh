@@ -7,6 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
 debian_packages=(libopencv-dev libjpeg-dev pkg-config g++ strace)
+if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for camera/genicam
 # The operator's page is tried in a browser; any Chromium will do.
 if [ "${1:-}" = tests ] && ! command -v chromium chromium-browser google-chrome >/dev/null; then
   debian_packages+=(chromium)

@@ -29,7 +29,7 @@ func (a *app) streamCommand() *cobra.Command {
 		Long:    streamHelp,
 		Example: "  assay stream --recipe my-product my-pictures/\n  assay stream --recipe my-product --watch /var/spool/camera --view top\n  assay stream --recipe my-product --json my-pictures/ | jq -r .detail",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if src.Watch == "" && src.Rate == 0 {
+			if !src.Live() && src.Rate == 0 {
 				src.Labels.Budget = cli.NoBudget
 			}
 			source, err := src.Open(args, cam.Log(slog.LevelWarn))
@@ -51,18 +51,19 @@ func (a *app) streamCommand() *cobra.Command {
 				return err
 			}
 			err = a.stream(cmd.Context(), s, cli.Stamped{Source: source, Budget: cam.Budget, Simulated: simulated}, quiet)
+			printCameraStats(src.Camera)
 			if src.Folder != nil {
 				a.printLeftOut(src.Folder.LeftOut())
 			}
-			if errors.Is(err, cli.ErrNoFrame) && src.Watch != "" {
-				return nil // a watch ends when it is interrupted, and there need not have been an image by then
+			if errors.Is(err, cli.ErrNoFrame) && src.Live() {
+				return nil // it ends when it is interrupted, and there need not have been an image by then
 			}
 			return err
 		},
 	}
 	f := cmd.Flags()
 	cam.Register(f, "station-1")
-	f.Lookup("budget").Usage = "time from sending to verdict (0: with --watch and --rate the recipe's, else as long as it takes)"
+	f.Lookup("budget").Usage = "time from sending to verdict (0: with a camera, --watch and --rate the recipe's, else as long as it takes)"
 	cli.RegisterSourceFlags(cmd, &src)
 	f.StringVar(&policy, "policy", "block", "what to do when the buffer is full: block, drop-oldest, drop-newest")
 	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "maximum frames buffered until they are recorded")
@@ -75,6 +76,8 @@ func (a *app) streamCommand() *cobra.Command {
 const streamHelp = "Send images to a node as a camera does. The source is a folder (with an optional frames.csv for\n" +
 	"serial, view, lot, ...), single files, a watched folder (--watch), a video (--video) or rendered\n" +
 	"boards (--boards). Each frame is buffered and retried on any node until it is recorded.\n\n" +
+	"--genicam acquires from a GigE Vision or USB3 Vision camera, under the recipe's budget. A lost or\n" +
+	"incomplete frame is recorded as a gap. See docs/cameras.md.\n\n" +
 	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n\n" +
 	"Stored images wait for their verdict as long as it takes. With --watch and --rate the recipe's\n" +
 	"budget applies, as on a line. --budget overrides both.\n\n" +
@@ -183,6 +186,15 @@ func (a *app) printOutcomeJSON(shot camera.Shot, o camera.Outcome) error {
 		line["error"] = o.Err.Error()
 	}
 	return a.PrintJSON(line)
+}
+
+// printCameraStats sums up what a camera delivered; live may be nil.
+func printCameraStats(live camera.Live) {
+	if live != nil {
+		s := live.LiveStats()
+		fmt.Fprintf(os.Stderr, "assay: camera: %d frames whole, %d incomplete, %d missing; %d packets resent; %d reconnects\n",
+			s.Whole, s.Incomplete, s.Missing, s.Resent, s.Reconnects)
+	}
 }
 
 // printLeftOut lists the skipped files of a folder.
