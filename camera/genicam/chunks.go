@@ -48,7 +48,9 @@ type chunkReader struct {
 func newChunkReader(device object, cfg Config) *chunkReader {
 	var size uintptr
 	xml := arv.XML(device, &size)
+	opening.Lock()
 	m := nodeMap(arv.NewNodeMap(0, xml, size))
+	opening.Unlock()
 	for _, f := range cfg.Features { // such as ChunkEncoderSelector, which lives in the node map
 		if n := m.node(f.Name); strings.HasPrefix(f.Name, "Chunk") && strings.HasSuffix(f.Name, "Selector") {
 			_ = try(func(e **gError) { arv.SetText(n.handle, f.Value, e) }) // fails for those that live in the camera

@@ -101,8 +101,14 @@ func find(name string) (Device, error) {
 	return Device{}, invalid("%d cameras have this name (%s): use the serial number", len(devices), found)
 }
 
+// opening lets one camera open at a time: Aravis 0.8.26 mixes up the feature trees of cameras whose XML it parses at
+// once.
+var opening sync.Mutex
+
 // open connects to the camera and takes control if it is free. The caller releases the result with arv.Unref.
 func (d Device) open() (handle object, err error) {
+	opening.Lock()
+	defer opening.Unlock()
 	if d.Protocol != gigEVision {
 		if err := try(func(e **gError) { handle = arv.OpenDevice(d.ID, e) }); err != nil {
 			return 0, fmt.Errorf("%w, or access is denied (%w): close that program, and check the udev rules", ErrBusy, err)
