@@ -39,6 +39,17 @@ type LiveStats struct {
 // Lost is the number of frames that yielded no image.
 func (s LiveStats) Lost() uint64 { return s.Incomplete + s.Missing + s.Overflowed }
 
+// Plus returns s with the counts of n added.
+func (s LiveStats) Plus(n LiveStats) LiveStats {
+	s.Whole += n.Whole
+	s.Incomplete += n.Incomplete
+	s.Missing += n.Missing
+	s.Overflowed += n.Overflowed
+	s.Resent += n.Resent
+	s.Reconnects += n.Reconnects
+	return s
+}
+
 // Monitor keeps the LiveStats of a source and logs each outage once. It is safe for concurrent use.
 type Monitor struct {
 	log *slog.Logger
@@ -67,12 +78,7 @@ func (m *Monitor) LiveStats() LiveStats {
 func (m *Monitor) Count(n LiveStats) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stats.Whole += n.Whole
-	m.stats.Incomplete += n.Incomplete
-	m.stats.Missing += n.Missing
-	m.stats.Overflowed += n.Overflowed
-	m.stats.Resent += n.Resent
-	m.stats.Reconnects += n.Reconnects
+	m.stats = m.stats.Plus(n)
 }
 
 // Up notes that the camera streams. After an outage it counts a reconnect.

@@ -3,6 +3,7 @@ package camera
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -24,6 +25,13 @@ func (s *Stream) Connected() error {
 		return s.lastErr
 	}
 	return fmt.Errorf("%w: connecting to %v", inspection.ErrNotReady, s.cfg.Addrs)
+}
+
+// Budget returns the time that a recipe allows for a verdict, as far as a node has said.
+func (s *Stream) Budget(recipe string) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.termsOf(recipe).budget
 }
 
 // liveAlarms are the conditions that were logged and have not ended.

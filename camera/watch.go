@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/camera/formats"
@@ -76,6 +77,8 @@ type Watch struct {
 	blind    bool // the last look failed
 	closed   bool
 
+	listErr atomic.Pointer[error] // of the last poll
+
 	files map[string]*watched // by name: what the last look saw; only Next touches it
 	ready []string            // names to take, in order; only Next touches it
 	table table               // only Next touches it
@@ -93,6 +96,8 @@ type watched struct {
 	info  fs.FileInfo
 	since time.Time // by our clock: when it was first seen as info says
 	state watchState
+	// reads that found another file than the listing
+	mismatches int
 	// looks since it was last at rest that found another file under the name, or one that did not only grow
 	anew     int
 	restless bool // it was taken without being at rest
@@ -206,6 +211,7 @@ func (w *Watch) Next(ctx context.Context) (Shot, error) {
 func (w *Watch) look(now time.Time) {
 	w.lastLook = now
 	seen, err := w.list()
+	w.listErr.Store(&err)
 	if err != nil {
 		if !w.blind {
 			w.log.Warn("the watched folder cannot be read: pictures wait until it can; check the share or the rights", "dir", w.cfg.Dir, "error", err)

@@ -52,7 +52,7 @@ func (w *Watch) list() ([]sighting, error) {
 		default:
 			pictures++
 		}
-		if s.info, err = entry.Info(); err == nil { // else it went away since
+		if s.info, err = identify(filepath.Join(w.cfg.Dir, name)); err == nil { // else it went away since
 			seen = append(seen, s)
 		}
 		if entry.IsDir() {
@@ -71,6 +71,16 @@ func (w *Watch) list() ([]sighting, error) {
 		return seen, w.makeFolders()
 	}
 	return seen, nil
+}
+
+// identify is Lstat with the identity of the file that has the name now. On Windows a directory entry may have an old
+// size and no file ID, and Lstat leaves the ID to the first comparison, when the name may be another file's.
+func identify(file string) (fs.FileInfo, error) {
+	info, err := os.Lstat(file)
+	if err == nil {
+		_ = os.SameFile(info, info)
+	}
+	return info, err
 }
 
 // unfinished are endings that programs give a file until it is whole.

@@ -128,6 +128,10 @@ func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
 	if f.anew < restlessLooks {
 		if info != nil && !sameFile(f.info, info) {
 			err = errChanged
+			if f.mismatches++; f.mismatches == 3 { // a file that really changes starts at 0 again
+				w.log.Warn("a file is not sent, because it differs from its listing at every read: watch a local folder",
+					"file", path)
+			}
 		}
 		return data, info, err
 	}

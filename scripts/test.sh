@@ -63,6 +63,7 @@ stage compile go build ./...
 stage vet go vet ./...
 stage lint make --no-print-directory lint
 stage "plain build" build_untagged
+stage "windows build" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false go build -o build/assay.exe ./cmd/assay
 # The time-outs are for tests that hang: a busy machine makes them slow, never red.
 stage rooms run_tests rooms -timeout=40m
 stage "end to end" run_tests end-to-end -timeout=40m

@@ -72,8 +72,7 @@ func Launch(program, dir string, settings ...string) (*Node, error) {
 		n.cmd.Args = append(n.cmd.Args, "--set", s)
 	}
 	n.cmd.Stderr = n.log
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for this program, which then stops the node
-	endWithParent(n.cmd.SysProcAttr)
+	n.cmd.SysProcAttr = childAttributes()
 	if err := n.start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", program, err)
 	}

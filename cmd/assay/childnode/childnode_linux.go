@@ -2,5 +2,8 @@ package childnode
 
 import "syscall"
 
-// endWithParent has the kernel drain the child when this process ends without having done so: killed, or by a crash.
-func endWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGTERM }
+// childAttributes keeps Ctrl-C for this program, which then stops the node, and has the kernel drain the node when this
+// program is killed or crashes.
+func childAttributes() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+}

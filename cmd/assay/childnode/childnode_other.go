@@ -4,5 +4,5 @@ package childnode
 
 import "syscall"
 
-// endWithParent does nothing: only Linux signals a child when its parent exits.
-func endWithParent(*syscall.SysProcAttr) {}
+// childAttributes returns none: assayd is supported only on Linux.
+func childAttributes() *syscall.SysProcAttr { return nil }
