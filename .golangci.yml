@@ -1,6 +1,6 @@
 # golangci-lint v2, run by `make lint` and `make test`.
 # Few linters, each for a fault that we would really make; what a reviewer sees at
-# once (line length, naming taste) is not here. Build tags come from GOFLAGS in scripts/env.sh.
+# once (line length, naming taste) is not here.
 version: "2"
 
 linters:
@@ -92,6 +92,8 @@ formatters:
     - gofmt
 
 run:
+  # Those of scripts/env.sh, which this list replaces, and the tests of `make test-cameras`.
+  build-tags: [gocv_specific_modules, gocv_videoio, acceptance]
   # Several checkouts on one machine may be tested at once.
   allow-parallel-runners: true
 

@@ -41,6 +41,11 @@ demo-mes: build ## Which parts an MES lets go and stops, and that it hears of ea
 test: ## Format, vet, lint, build and all tests, with the seconds of each stage
 	@scripts/test.sh
 
+.PHONY: test-cameras
+test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Station); needs root, 12 minutes
+	@scripts/setup.sh cameras
+	@scripts/test-cameras.sh
+
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx
 	@. scripts/env.sh; go test -race -timeout=30m -skip TestABoardOf128Megapixels ./...

@@ -17,6 +17,7 @@ if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgres
   debian_packages+=(postgresql)
 fi
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
+if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
 
 # SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
 onnxruntime_x64=f19a4da48c4c65e0cdccff82354482f657fa91a3455b66174195b94ca55b0e6f
