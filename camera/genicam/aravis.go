@@ -57,6 +57,7 @@ var arv struct {
 	TickRate      func(object, **gError) uint64                   `c:"arv_gv_device_get_timestamp_tick_frequency"`
 	StreamOptions func(object, int32)                             `c:"arv_gv_device_set_stream_options"`
 	ReadRegister  func(object, uint64, *uint32, **gError) int32   `c:"arv_device_read_register"`
+	WriteRegister func(object, uint64, uint32, **gError) int32    `c:"arv_device_write_register"`
 	NodeMap       func(object) object                             `c:"arv_device_get_genicam"`
 	XML           func(object, *uintptr) uintptr                  `c:"arv_device_get_genicam_xml"`
 	NewStream     func(object, uintptr, uintptr, **gError) object `c:"arv_device_create_stream"`

@@ -28,13 +28,12 @@ func (c *clock) observe(before, after time.Time, camera int64) {
 	c.host, c.camera = at, camera
 }
 
-// exposureEnd returns when a frame's exposure ended. That lies between the start of the acquisition and the arrival of
-// its first packet; a timestamp that says otherwise is of another clock, and the arrival stands in.
-func (c *clock) exposureEnd(camera int64, exposure time.Duration, started, arrived time.Time) time.Time {
+// exposureEnd returns when a frame's exposure ended: at the latest when its first packet arrived.
+func (c *clock) exposureEnd(camera int64, exposure time.Duration, arrived time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	end := c.host.Add(time.Duration(camera-c.camera) + exposure)
-	if c.host.IsZero() || end.After(arrived) || end.Before(started) {
+	if c.host.IsZero() || camera == 0 || end.After(arrived) {
 		return arrived
 	}
 	return end

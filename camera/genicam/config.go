@@ -46,6 +46,8 @@ type Config struct {
 	Chunks bool `yaml:"chunks,omitempty"`
 	// Encoder is the chunk feature that becomes Frame.Encoder, such as ChunkEncoderValue. It implies Chunks.
 	Encoder string `yaml:"encoder,omitempty"`
+	// IgnoreTimestamps dates frames by their arrival, for a camera whose timestamps disagree with its own clock.
+	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
 
 	// Buffers is the number of receive buffers, and of images that may wait for Next. 0: 256 MiB worth, 8 to 128.
 	Buffers int `yaml:"buffers,omitempty"`

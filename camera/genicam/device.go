@@ -32,8 +32,10 @@ const gigEVision = "GigEVision"
 
 // Bootstrap registers of GigE Vision.
 const (
-	registerPrivilege  = 0x0a00
-	registerStreamPort = 0x0d00
+	registerClockControl = 0x0944
+	registerClock        = 0x0948
+	registerPrivilege    = 0x0a00
+	registerStreamPort   = 0x0d00
 )
 
 // Matches reports whether name, as in Config.Device, selects d.

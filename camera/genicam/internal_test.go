@@ -96,7 +96,7 @@ func TestClock(t *testing.T) {
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
 	var c clock
 	check := func(what string, cameraMs int64, want int) {
-		if got := c.exposureEnd(cameraMs*1e6, 5*time.Millisecond, start, at(9000)); !got.Equal(at(want)) {
+		if got := c.exposureEnd(cameraMs*1e6, 5*time.Millisecond, at(9000)); !got.Equal(at(want)) {
 			t.Errorf("%s: got %v, want %d ms", what, got.Sub(start), want)
 		}
 	}
@@ -104,7 +104,7 @@ func TestClock(t *testing.T) {
 	c.observe(at(0), at(1), 50000e6)
 	c.observe(at(1000), at(1500), 51000e6)
 	check("after a slow round trip", 52000, 2006)
-	check("before the start", 7, 9000)
+	check("no timestamp", 0, 9000)
 	check("in the future", 99000, 9000)
 	c.observe(at(3000), at(3001), 0)
 	check("after a reset", 100, 3105)

@@ -19,6 +19,7 @@ var (
 	errIncomplete = errors.New("frame is incomplete, packets were lost: check cable, MTU and socket buffer")
 	errMissing    = errors.New("frame never arrived: check the cable, and lower the frame rate or this computer's load")
 	errOutOfOrder = errors.New("frame ID is out of order, the image may be an old one: check the camera and the network")
+	errStale      = errors.New("frame is older than the connection: if all frames are, set ignore_timestamps")
 	errChanged    = errors.New("the camera changed its region or pixel format: check for another program that writes to it")
 	errNoImage    = errors.New("frame is no plain image: turn off the camera's compression, multi-part or chunk mode")
 	errDiscarded  = errors.New("frames arrive with old IDs and are discarded: check whether the camera resets its frame ID")
@@ -157,6 +158,10 @@ func (r *receiver) read(buffer object) (shot camera.Shot, err error) {
 		err = r.reader.read(buffer, r.layout.height, &shot)
 	}
 	shot.Due = r.due(buffer, cmp.Or(shot.Chunks.Exposure, r.exposure))
+	if r.started.Sub(shot.Due) > time.Second { // left in the camera's memory; a younger one is dated correctly
+		shot.Due = time.Time{}
+		return shot, errStale
+	}
 	shot.Frame.CapturedAt = time.Now().Add(-time.Since(shot.Due)) // Due's own wall clock may predate a step
 	return shot, err
 }
@@ -177,7 +182,7 @@ func (r *receiver) due(buffer object, exposure time.Duration) time.Time {
 	}
 	waited := now.Sub(time.Unix(0, arv.ArrivalTime(buffer))) // by the wall clock, which may step
 	arrived := now.Add(-min(max(waited, 0), now.Sub(r.started)))
-	return r.clock.exposureEnd(arv.CameraTime(buffer), exposure, r.started, arrived)
+	return r.clock.exposureEnd(arv.CameraTime(buffer), exposure, arrived)
 }
 
 // serveTriggers sends one software trigger at a time: a camera ignores a second one without an error.

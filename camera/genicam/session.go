@@ -83,7 +83,9 @@ func (s *session) start() (err error) {
 	if err != nil {
 		return err
 	}
-	s.latch()
+	if s.latch() != nil {
+		s.tickRate = 0 // a camera that leaves the request unanswered is not asked again
+	}
 	s.offer("TLParamsLocked", 1)
 	s.started = time.Now()
 	s.set("AcquisitionStart", "execute")
@@ -115,7 +117,9 @@ func (s *session) watch(ctx context.Context) error {
 		if err := s.alive(); err != nil {
 			return err
 		}
-		s.latch()
+		if err := s.latch(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -123,35 +127,58 @@ func (s *session) watch(ctx context.Context) error {
 // alive asks the camera itself: Aravis' controller flag follows its heartbeat, which gives up only after 5 s, and stays
 // set if another program takes a restarted camera.
 func (s *session) alive() error {
-	read := func(register uint64) (value uint32, err error) {
-		err = try(func(e **gError) { arv.ReadRegister(s.handle, register, &value, e) })
-		return value, err
-	}
 	if !s.gigE() {
-		_, err := read(0)
+		_, err := s.register(0)
 		return err
 	}
-	port, err := read(registerStreamPort)
+	port, err := s.register(registerStreamPort)
 	if err == nil && (uint16(port) != arv.StreamPort(s.stream) || arv.IsController(s.handle) == 0) {
 		return errors.New("the camera has restarted or dropped the connection: check its power and its cable")
 	}
 	return err
 }
 
-// latch compares the camera's clock with this computer's, if the camera can.
-func (s *session) latch() {
-	s.control.Lock()
-	defer s.control.Unlock()
-	command := s.nodes.first("GevTimestampControlLatch", "TimestampLatch")
+func (s *session) register(address uint64) (value uint32, err error) {
+	err = try(func(e **gError) { arv.ReadRegister(s.handle, address, &value, e) })
+	return value, err
+}
+
+// latch compares the camera's clock with this computer's, if the camera can. It fails only if the camera is away.
+func (s *session) latch() error {
+	if s.tickRate == 0 || s.cfg.IgnoreTimestamps {
+		return nil
+	}
 	before := time.Now()
-	if s.tickRate == 0 || command.execute() != nil {
-		return
+	ticks, err := s.ticks()
+	if isAway(err) {
+		return err
 	}
-	after := time.Now()
-	if ticks, err := s.nodes.first("GevTimestampValue", "TimestampLatchValue").int(); err == nil {
-		rate := int64(s.tickRate)
-		s.clock.observe(before, after, ticks/rate*1e9+ticks%rate*1e9/rate)
+	if rate := int64(s.tickRate); err == nil && ticks > 0 {
+		s.clock.observe(before, time.Now(), ticks/rate*1e9+ticks%rate*1e9/rate)
 	}
+	return nil
+}
+
+// ticks reads the camera's clock. GigE Vision's own registers are sure to count as the frames' timestamps do.
+func (s *session) ticks() (int64, error) {
+	if !s.gigE() {
+		if err := s.execute("TimestampLatch"); err != nil {
+			return 0, err
+		}
+		s.control.Lock()
+		defer s.control.Unlock()
+		return s.nodes.node("TimestampLatchValue").int()
+	}
+	const latch = 2
+	if err := try(func(e **gError) { arv.WriteRegister(s.handle, registerClockControl, latch, e) }); err != nil {
+		return 0, err
+	}
+	high, err := s.register(registerClock)
+	if err != nil {
+		return 0, err
+	}
+	low, err := s.register(registerClock + 4)
+	return int64(high)<<32 | int64(low), err
 }
 
 func (s *session) execute(command string) error {

@@ -275,3 +275,18 @@ func TestImageThatWaitedInTheCameraIsOld(t *testing.T) {
 		return after >= 100*time.Millisecond && after < 590*time.Millisecond
 	})
 }
+
+func TestFrameLeftInTheCameraIsNoImage(t *testing.T) {
+	left := gvtest.Config{Frames: play(gvtest.Frame{Age: 30 * time.Minute}, whole)}
+	expect(t, open(t, gvtest.Start(t, left), genicam.Config{}), "- 1")
+	expect(t, open(t, gvtest.Start(t, left), genicam.Config{IgnoreTimestamps: true}), "0 1")
+}
+
+func TestPacketSocket(t *testing.T) {
+	if !gvtest.Isolate(t) { // which grants CAP_NET_RAW
+		return
+	}
+	src := open(t, gvtest.Start(t, gvtest.Config{Frames: play(whole, holed, whole)}), genicam.Config{Socket: "packet"})
+	says(t, src, "packet socket")
+	expect(t, src, "0 - 2")
+}

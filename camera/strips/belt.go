@@ -66,26 +66,47 @@ func (b *belt) put(line int64, pixels []byte, s *span) {
 
 // putStrip adds consecutive lines from first on. lost is the number of lines in the strips that were lost before it.
 func (b *belt) putStrip(first int64, im inspection.Image, lost int64) {
-	// A strip that made no progress is scanned again in full, so nothing needs to be assumed about it.
-	for n := len(b.open); n > 0 && b.open[n-1].from >= first; n-- {
-		for ; b.head > b.open[n-1].from; b.head-- {
-			delete(b.rows, b.head-1)
-		}
-		b.open = b.open[:n-1]
-	}
-	for _, s := range b.open {
-		skipped := first > b.next+lost // the camera missed line triggers, nobody knows where
-		unchecked := lost > 0 && (first != b.next+lost || s.repeated > 0)
-		s.doubtful = s.doubtful || skipped || unchecked
-		s.repeated = max(s.repeated, s.to-first)
-	}
-	b.open = slices.DeleteFunc(b.open, func(s *span) bool { return s.to <= first })
+	b.rewind(first)
+	b.confirm(first, lost)
 	s := &span{from: max(first, b.head), to: first + int64(im.Height)}
 	for y := range im.Height {
 		b.put(first+int64(y), pixelsOf(im, y), s)
 	}
 	if s.from < s.to {
 		b.open = append(b.open, s)
+	}
+}
+
+// rewind drops the open strips that are scanned again in full, except one that an earlier strip's check rests on.
+func (b *belt) rewind(first int64) {
+	for n := len(b.open); n > 0; n-- {
+		from := b.open[n-1].from
+		if from < first || from == first && n > 1 {
+			return
+		}
+		for ; b.head > from; b.head-- {
+			delete(b.rows, b.head-1)
+		}
+		b.open = b.open[:n-1]
+	}
+}
+
+// confirm checks the open strips against the position of the next. They stand or fall together: each is compared with
+// its successor, and two strips that both show a standing belt agree although neither is right.
+func (b *belt) confirm(first, lost int64) {
+	const maxOpen = 8 // so many overlapping strips in a row are no reversal but a wrong counts_per_line
+	endless := len(b.open) >= maxOpen
+	doubtful := endless || first > b.next+lost // the camera missed line triggers, nobody knows where
+	for _, s := range b.open {
+		unchecked := lost > 0 && (first != b.next+lost || s.repeated > 0)
+		doubtful = doubtful || s.doubtful || unchecked
+		s.repeated = max(s.repeated, s.to-first)
+	}
+	for _, s := range b.open {
+		s.doubtful = doubtful
+	}
+	if first >= b.head || endless {
+		b.open = nil
 	}
 }
 

@@ -26,13 +26,14 @@ type finder struct {
 	sampled  int64 // by input: the line of the last sample
 	high     bool  // its level
 	edge     int64 // the line at which the last part was first seen
+	armed    int64 // the line at which its holdoff ends
 	rose     *part // that part, while the input has been seen high since its edge
 	shortest int64 // pulse so far, in lines; 0: none yet
 }
 
 // newFinder starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
 func newFinder(cfg Config, encoder, unseen int64) *finder {
-	f := &finder{cfg: cfg, sampled: -unseen - 1, edge: math.MinInt32}
+	f := &finder{cfg: cfg, sampled: -unseen - 1, edge: math.MinInt32, armed: math.MinInt32}
 	if cfg.Input == nil {
 		f.origin = float64(cfg.counts(encoder, cfg.Origin)) / cfg.CountsPerLine
 		f.index = math.Ceil((float64(1-unseen-int64(cfg.Length)) - f.origin) / cfg.Pitch)
@@ -60,8 +61,8 @@ func (f *finder) sample(line, inputs, every int64) {
 	switch {
 	case line-f.sampled > every || f.sampled < 0:
 		f.bridge(line, high)
-	case high && !f.high && line >= f.edge+int64(f.cfg.Holdoff):
-		f.rose = f.begin(line, nil)
+	case high && !f.high && line >= f.armed:
+		f.rose, f.armed = f.begin(line, nil), line+int64(f.cfg.Holdoff)
 		if every > 1 {
 			f.rose.from -= every
 		}
@@ -81,7 +82,7 @@ func (f *finder) sample(line, inputs, every int64) {
 
 // bridge reports a part if one can have begun between the last sample and line.
 func (f *finder) bridge(line int64, high bool) {
-	earliest := max(f.sampled+1, f.edge+max(int64(f.cfg.Holdoff), f.shortest))
+	earliest := max(f.sampled+1, f.armed, f.edge+f.shortest)
 	if f.shortest == 0 && f.high {
 		earliest = max(earliest, f.edge+int64(f.cfg.Length))
 	}
@@ -90,7 +91,8 @@ func (f *finder) bridge(line int64, high bool) {
 	switch {
 	case high && f.sampled < 0:
 		f.begin(line, errors.New("the part's first lines passed before the scan began: inspect it again"))
-	case high && (earliest <= line || !f.high && line >= f.edge+int64(f.cfg.Holdoff)):
+	case high && (earliest <= line || !f.high && line >= f.armed):
+		f.armed = min(earliest, line) + int64(f.cfg.Holdoff)
 		f.begin(line, fmt.Errorf("the part began in %d lines that are missing: check the camera's lost frames", unseen))
 	case !high && line-earliest >= max(f.shortest, 1):
 		f.pending = append(f.pending, &part{line, line,

@@ -115,7 +115,7 @@ func (s *Source) Close() error {
 
 func (s *Source) finish(err error) {
 	if s.belt != nil && errors.Is(err, io.EOF) { // no position will follow the last strip of a recording
-		s.belt.open = slices.DeleteFunc(s.belt.open, func(o *span) bool { return o.repeated == 0 })
+		s.belt.confirm(s.belt.next, 0)
 	}
 	s.flush(errEnded)
 	s.end = err

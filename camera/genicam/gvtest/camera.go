@@ -45,6 +45,8 @@ type Frame struct {
 	ID uint64
 	// Delay is how long the frame stays in the camera after its exposure.
 	Delay time.Duration
+	// Age dates the timestamp back, by less than an hour.
+	Age time.Duration
 }
 
 // Camera is a running camera. Its methods are safe for concurrent use.

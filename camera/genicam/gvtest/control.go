@@ -182,7 +182,7 @@ func (c *Camera) write(at, value uint32) (status uint16) {
 		if len(c.triggers) == 0 { // one flag, as in real cameras
 			c.trigger(sourceSoftware)
 		}
-	case address("TimestampLatch"):
+	case atLatch:
 		be.PutUint64(c.memory[atLatched:], c.ticks())
 	}
 	c.put(at, value)

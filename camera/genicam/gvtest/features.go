@@ -11,6 +11,7 @@ const (
 	atChannels     = 0x0904
 	atCapabilities = 0x0934
 	atTickRate     = 0x0940
+	atLatch        = 0x0944
 	atLatched      = 0x0948
 	atPrivilege    = 0x0a00
 	atStreamPort   = 0x0d00
@@ -63,7 +64,6 @@ var features = []feature{
 	{"Enumeration", "TriggerMode", entries("Off=0 On=1"), "TriggerSelector"},
 	{"Enumeration", "TriggerSource", entries("Software=0 Line1=1"), "TriggerSelector"},
 	{"Command", "TriggerSoftware", command, ""},
-	{"Command", "TimestampLatch", command, ""},
 	{"Boolean", "ChunkModeActive", "", ""},
 	{"Enumeration", "ChunkSelector", entries("Timestamp=1 ExposureTime=2 LineStatusAll=3 EncoderValue=4"), ""},
 	{"Boolean", "ChunkEnable", "", "ChunkSelector"},
@@ -114,7 +114,6 @@ func describe(cfg Config) string {
 		fmt.Fprintf(&nodes, "<%s Name=%q>%s<pValue>%[2]sReg</pValue></%[1]s>\n", f.kind, f.name, f.body)
 		register(kind, f.name+"Reg", address(f.name), 4, "Device", f.selector)
 	}
-	register("IntReg", "TimestampLatchValue", atLatched, 8, "Device", "")
 	chunk := func(id int, kind, name, index string) {
 		fmt.Fprintf(&root, "<pFeature>%s</pFeature>", name)
 		fmt.Fprintf(&nodes, "<Port Name=\"%sPort\"><ChunkID>%x</ChunkID></Port>\n", name, id)

@@ -52,7 +52,7 @@ func (c *Camera) expose(triggered bool) {
 		return
 	}
 	c.mu.Lock()
-	stamp, exposure := c.ticks(), time.Duration(c.float("ExposureTime"))*time.Microsecond
+	stamp, exposure := c.ticks()-uint64(frame.Age/tick), time.Duration(c.float("ExposureTime"))*time.Microsecond
 	c.mu.Unlock()
 	time.Sleep(exposure + frame.Delay)
 
