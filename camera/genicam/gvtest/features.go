@@ -99,7 +99,7 @@ func describe(cfg Config) string {
 			index = fmt.Sprintf(`<pIndex Offset="%d">%s</pIndex>`, size, index)
 		}
 		fmt.Fprintf(&nodes, "<%s Name=%q><Address>%d</Address>%s<Length>%d</Length><AccessMode>RW</AccessMode>"+
-			"<pPort>%s</pPort><Cachable>NoCache</Cachable><Endianess>BigEndian</Endianess></%[1]s>\n", //nolint:misspell // GenICam's spelling
+			"<pPort>%s</pPort><Cachable>NoCache</Cachable><Endianess>BigEndian</Endianess></%[1]s>\n",
 			kind, name, at, index, size, port)
 	}
 	for _, f := range features {
