@@ -1,4 +1,4 @@
-//go:build acceptance
+//go:build acceptance && linux
 
 package main
 
@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -158,18 +159,7 @@ func TestAcceptanceGenICamFakeCamera(t *testing.T) {
 
 func TestAcceptanceGenICamBoardsWithPacketLoss(t *testing.T) {
 	const frames = 100
-	config := synthetic.DefaultSeries(synthetic.SetDemo)
-	config.GoodPercent = 100
-	series, err := synthetic.NewSeries(config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	boards := make([]synthetic.Board, 10)
-	for i := range boards {
-		if boards[i], err = series.Board(i * config.Products); err != nil {
-			t.Fatal(err)
-		}
-	}
+	boards := goodBoardsOfOneProduct(t)
 	addr := node(t).GRPC
 	for _, resend := range []bool{false, true} {
 		t.Run(fmt.Sprint("resend=", resend), func(t *testing.T) {
@@ -198,5 +188,44 @@ func TestAcceptanceGenICamBoardsWithPacketLoss(t *testing.T) {
 				t.Error("want losses, repaired and counted only with resend")
 			}
 		})
+	}
+}
+
+func goodBoardsOfOneProduct(t *testing.T) []synthetic.Board {
+	config := synthetic.DefaultSeries(synthetic.SetDemo)
+	config.GoodPercent = 100
+	series, err := synthetic.NewSeries(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	boards := make([]synthetic.Board, 10)
+	for i := range boards {
+		if boards[i], err = series.Board(i * config.Products); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return boards
+}
+
+// While the program is frozen, a frame waits in the socket buffer and its part passes the ejector.
+func TestAcceptanceGenICamLateImageIsNotPass(t *testing.T) {
+	boards := goodBoardsOfOneProduct(t) // the node refuses an image that repeats
+	cam := gvtest.Start(t, gvtest.Config{Width: 640, Height: 640,
+		Frames: func(n int) (gvtest.Frame, bool) { return gvtest.Frame{Pixels: boards[n].Test.Pix}, true }})
+	s := streamGenICam(t, node(t).GRPC, cam.Address(), "--trigger", "Line1", "--budget", "3s",
+		"--view", boards[0].View, "--reference", boards[0].Reference)
+	for i := 0; i < 600 && cam.Get("AcquisitionStart") == 0; i++ {
+		time.Sleep(50 * time.Millisecond)
+	}
+	for _, frozen := range []time.Duration{0, 4 * time.Second, 0} {
+		s.cmd.Process.Signal(syscall.SIGSTOP)
+		time.Sleep(100 * time.Millisecond)
+		cam.Pulse()
+		time.Sleep(frozen)
+		s.cmd.Process.Signal(syscall.SIGCONT)
+		o := s.until(func(genicamOutcome) bool { return true })
+		if t.Logf("frozen for %v: %s", frozen, o.Verdict); (o.Verdict == "PASS") != (frozen == 0) {
+			t.Errorf("got %+v", o)
+		}
 	}
 }
