@@ -46,6 +46,10 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 	@scripts/setup.sh cameras
 	@scripts/test-cameras.sh
 
+.PHONY: test-short
+test-short: ## The quick tests, about two minutes: no lint, browser, PostgreSQL or end-to-end tests
+	@scripts/test.sh short
+
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx
 	@. scripts/env.sh; go test -race -timeout=30m -skip TestABoardOf128Megapixels ./...

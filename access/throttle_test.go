@@ -45,6 +45,9 @@ func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
 }
 
 func TestALoginFloodWaitsInItsOwnQueue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("hashes many passwords")
+	}
 	withAnna(t, func(t *testing.T, b *access.Registry) {
 		var flood sync.WaitGroup
 		var refused atomic.Int64

@@ -140,6 +140,9 @@ func (a *acts) RecordActs(_ context.Context, more ...inspection.Act) ([]inspecti
 
 // A session lasts while it is used. Wrong passwords make the next try wait, and never lock anybody out.
 func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("hashes many passwords")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		b, err := access.Open(t.Context(), &acts{}, quiet)
 		if err != nil {

@@ -3,10 +3,10 @@ package benchmarks
 import (
 	"context"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/assay-vision/assay/cmd/programtest"
 )
 
 // A process receives frames by gRPC and drops them, and what that takes grows with them; nothing is left behind.
@@ -14,10 +14,7 @@ func TestReceivedIsMeasuredInAProcessOfItsOwn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the benchmark")
 	}
-	program, dir := filepath.Join(t.TempDir(), "bench"), t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", program, "./cmd/bench").CombinedOutput(); err != nil {
-		t.Fatalf("build bench: %v\n%s", err, out)
-	}
+	program, dir := programtest.Program(t, "benchmarks/cmd/bench"), t.TempDir()
 	costs, err := received(t.Context(), program, dir, [][2]int{{32, 32}, {4096, 4096}}, 50*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package benchmarks
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/benchmarks/raw"
+	"github.com/assay-vision/assay/cmd/programtest"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -19,11 +19,9 @@ func TestThroughputRunsEndToEnd(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and starts a node")
 	}
+	t.Parallel()
 	dir := t.TempDir()
-	program := filepath.Join(dir, "assayd")
-	if out, err := exec.Command("go", "build", "-o", program, "../cmd/assayd").CombinedOutput(); err != nil {
-		t.Fatalf("build assayd: %v\n%s", err, out)
-	}
+	program := programtest.Program(t, "cmd/assayd")
 	models, err := filepath.Abs("models")
 	if err != nil {
 		t.Fatal(err)
@@ -65,13 +63,9 @@ func TestNodesOfAClusterRunEndToEnd(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and starts nodes")
 	}
+	t.Parallel()
 	dir := t.TempDir()
-	program := filepath.Join(dir, "assayd")
-	build := exec.Command("go", "build", "-o", program, "../cmd/assayd")
-	build.Env = append(os.Environ(), "GOFLAGS="+strings.Replace(os.Getenv("GOFLAGS"), "-tags=", "-tags=assay_failpoint,", 1))
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build assayd: %v\n%s", err, out)
-	}
+	program := programtest.Program(t, "cmd/assayd", programtest.Failpoints)
 	models, err := filepath.Abs("models")
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package benchmarks
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/camera/load"
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/cmd/programtest"
 )
 
 func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
@@ -104,14 +104,9 @@ func TestNoFigureIsDividedByAnswersOfAFallback(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and starts two nodes")
 	}
-	t.Setenv("ASSAYD_INFERENCE__MEASURE", "0") // no model needs its best setting here
+	t.Parallel()
 	dir := t.TempDir()
-	program := filepath.Join(dir, "assayd")
-	build := exec.Command("go", "build", "-o", program, "../cmd/assayd")
-	build.Env = append(os.Environ(), "GOFLAGS="+strings.Replace(os.Getenv("GOFLAGS"), "-tags=", "-tags=assay_failpoint,", 1))
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build assayd: %v\n%s", err, out)
-	}
+	program := programtest.Program(t, "cmd/assayd", programtest.Failpoints)
 	models, err := filepath.Abs("models")
 	if err != nil {
 		t.Fatal(err)

@@ -51,11 +51,18 @@ func newWide(takes, wide time.Duration) *wideSession {
 	return &wideSession{fakeSession: fakeSession{sizes: []int{1, 2, 4}, takes: takes, device: CPU}, wideTakes: wide}
 }
 
+// idleBatcher starts a batcher in a synctest bubble and waits until its workers are idle. One that is still starting
+// holds a thread, and the first frame would not count as alone.
+func idleBatcher(c BatcherConfig) (*Batcher, error) {
+	defer synctest.Wait()
+	return startBatcher(c)
+}
+
 const ms = time.Millisecond
 
 func TestAFrameThatComesAloneGetsAllThreads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 8})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
 		quiet(t, err)
 		defer b.Close()
 		s := newWide(20*ms, 11*ms)
@@ -94,7 +101,7 @@ func TestAFrameThatComesAloneGetsAllThreads(t *testing.T) {
 
 func TestAFrameBesideOneThatWaitsGetsOneThread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 8, MaxDelay: 100 * ms})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8, MaxDelay: 100 * ms})
 		quiet(t, err)
 		defer b.Close()
 		var waits sync.WaitGroup
@@ -115,7 +122,7 @@ func TestAFrameBesideOneThatWaitsGetsOneThread(t *testing.T) {
 
 func TestUnderLoadEveryThreadHasItsOwnFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 100})
 		quiet(t, err)
 		defer b.Close()
 		s := newWide(20*ms, 18*ms)
@@ -137,7 +144,7 @@ func TestUnderLoadEveryThreadHasItsOwnFrame(t *testing.T) {
 
 func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 8})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
 		quiet(t, err)
 		for _, wide := range []bool{false, true} {
 			ran := 0
@@ -178,7 +185,7 @@ func TestAChoreSaysWhatItsWorkSaid(t *testing.T) {
 
 func TestAChoreWaitsForEveryFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 8})
+		b, err := idleBatcher(BatcherConfig{Workers: 1, Queue: 8})
 		quiet(t, err)
 		defer b.Close()
 		var all sync.WaitGroup
@@ -212,7 +219,7 @@ func TestAChoreWaitsForEveryFrame(t *testing.T) {
 // A line runs while another model is measured: each of its frames waits for one measured run at most.
 func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 100})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 100})
 		quiet(t, err)
 		defer b.Close()
 		planner, err := plan.New(plan.Config{}, slog.New(slog.DiscardHandler))
@@ -260,7 +267,7 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 // batch.
 func TestAGraphIsMeasuredOnItsGoldenPicture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 8})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
 		quiet(t, err)
 		defer b.Close()
 		s := newWide(8*ms, 5*ms)
@@ -279,7 +286,7 @@ func TestAGraphIsMeasuredOnItsGoldenPicture(t *testing.T) {
 // A chore holds a worker for as long as it lasts, and the queue must know that to plan the frames beside it.
 func TestTheQueueLearnsHowLongChoresTake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 1, Queue: 8})
+		b, err := idleBatcher(BatcherConfig{Workers: 1, Queue: 8})
 		quiet(t, err)
 		defer b.Close()
 		for range 20 {

@@ -24,7 +24,7 @@ func TestAModelThatRunsSlowerThanMeasuredSaysSo(t *testing.T) {
 		s := &planned{Session: device, plan: p, watch: plan.NewWatch(p, slog.New(slog.DiscardHandler), prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"}))}
 		ref := inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}
 		e := &Engine{loaded: map[string]*loaded{"d": {ref: ref, session: s, skips: new(skips)}}, states: map[string]*Status{"d": {Model: ref, State: StateReady}}}
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 4})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 4})
 		quiet(t, err)
 		defer b.Close()
 		synctest.Wait() // a frame gets all threads only where every worker waits already

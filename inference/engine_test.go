@@ -23,6 +23,7 @@ import (
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/modeltest"
 )
 
 func newORT(t testing.TB) *ort.Runtime {
@@ -42,6 +43,16 @@ func newLoggedORT(t testing.TB, log *slog.Logger) *ort.Runtime {
 func shippedModels(t testing.TB) *models.Repository {
 	t.Helper()
 	repo, err := models.Open(models.Shipped())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return repo
+}
+
+// quickModels is for tests that need the board model, but not its large batches or its variants.
+func quickModels(t testing.TB) *models.Repository {
+	t.Helper()
+	repo, err := models.Open(models.Dir(modeltest.Dir(t)), models.Shipped())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +181,7 @@ func TestEngineFindsTheOpenTrace(t *testing.T) {
 }
 
 func TestEngineAlignsTheTemplate(t *testing.T) {
-	e := newEngine(t, newORT(t), shippedModels(t))
+	e := newEngine(t, newORT(t), quickModels(t))
 	r := pairRecipe(t)
 	r.Reference.Align, r.Reference.MaxShiftPx = inspection.AlignTranslation, 8
 	job := ready(t, e, r)
@@ -195,7 +206,7 @@ func TestEngineAlignsTheTemplate(t *testing.T) {
 }
 
 func TestEngineKnowsARepeatedPicture(t *testing.T) {
-	e := newEngine(t, newORT(t), shippedModels(t))
+	e := newEngine(t, newORT(t), quickModels(t))
 	r := pairRecipe(t)
 	r.Image.RefuseRepeated = true
 	job := ready(t, e, r)
@@ -220,7 +231,7 @@ func TestEngineKnowsARepeatedPicture(t *testing.T) {
 }
 
 func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
-	e := newEngine(t, newORT(t), shippedModels(t))
+	e := newEngine(t, newORT(t), quickModels(t))
 	job := ready(t, e, pairRecipe(t))
 	good := asJPEG(t, board(false))
 	another := job(jobOf(1, good))
@@ -256,7 +267,7 @@ func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 }
 
 func TestPrepareSaysWhatDoesNotFit(t *testing.T) {
-	e := newEngine(t, newORT(t), shippedModels(t))
+	e := newEngine(t, newORT(t), quickModels(t))
 	for _, c := range []struct {
 		name   string
 		change func(*inspection.Recipe)
@@ -288,7 +299,7 @@ func TestPrepareSaysWhatDoesNotFit(t *testing.T) {
 }
 
 func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
-	e := newEngine(t, newORT(t), shippedModels(t))
+	e := newEngine(t, newORT(t), quickModels(t))
 	first, second := pairRecipe(t), pairRecipe(t)
 	second.Digest, second.Name = "another", "second"
 	job, jobTwo := ready(t, e, first), ready(t, e, second)
@@ -380,7 +391,7 @@ func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
 func TestWithoutRuntimeNothingIsReady(t *testing.T) {
 	rt := newORT(t)
 	_ = rt.Close()
-	e := newEngine(t, rt, shippedModels(t))
+	e := newEngine(t, rt, quickModels(t))
 	if _, err := e.Prepare(context.Background(), pairRecipe(t)); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("got %v, want ErrClosed", err)
 	}

@@ -141,6 +141,9 @@ func (s scenario) trace() []st.Arrival {
 // best on this very trace, and against what nothing can exceed. Time is virtual: the figures do not depend on the
 // machine.
 func TestGoodputUnderDeadlines(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates hours of load")
+	}
 	var simulated time.Duration
 	for _, s := range scenarios() {
 		trace := s.trace()

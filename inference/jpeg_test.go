@@ -18,7 +18,7 @@ import (
 // The camera was mounted on its side and says so in each file. Two of three have what USB cameras put before a marker.
 func TestEngineJudgesJPEGsAsPeopleSeeThem(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, newORT(t), shippedModels(t), "node-a", slog.New(slog.DiscardHandler), reg)
+	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, newORT(t), quickModels(t), "node-a", slog.New(slog.DiscardHandler), reg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,11 +33,11 @@ func (c *counting) Open(ctx context.Context, m *models.Model, o inference.Openin
 	return c.Runtime.Open(ctx, m, o)
 }
 
-func planningEngine(t *testing.T, rt inference.Runtime, dir string) *inference.Engine {
+func planningEngine(t *testing.T, rt inference.Runtime, repo *models.Repository, dir string) *inference.Engine {
 	t.Helper()
 	e, err := inference.New(inference.Config{
-		Threads: 2, Queue: 64, Planning: inference.Planning{Measure: 30 * time.Second, Dir: dir, Library: "test 1"},
-	}, rt, shippedModels(t), "node-a", slog.New(slog.NewTextHandler(t.Output(), nil)), prometheus.NewRegistry())
+		Threads: 2, Queue: 64, Planning: inference.Planning{Measure: 5 * time.Minute, Dir: dir, Library: "test 1"},
+	}, rt, repo, "node-a", slog.New(slog.NewTextHandler(t.Output(), nil)), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +48,12 @@ func planningEngine(t *testing.T, rt inference.Runtime, dir string) *inference.E
 // The real model is measured when it is loaded, and a second start uses what the first one kept. No figure is asserted:
 // what is faster here is for this machine to say.
 func TestARealModelIsMeasuredOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures a real model")
+	}
 	dir := filepath.Join(t.TempDir(), "plans")
 	rt := &counting{Runtime: newORT(t)}
-	e := planningEngine(t, rt, dir)
+	e := planningEngine(t, rt, shippedModels(t), dir)
 	judge := ready(t, e, pairRecipe(t))
 	for seq := range uint64(4) {
 		if _, err := e.Inspect(t.Context(), judge(jobOf(seq+1, asJPEG(t, board(true))))); err != nil {
@@ -83,14 +86,14 @@ func TestARealModelIsMeasuredOnce(t *testing.T) {
 		t.Fatalf("complete %v, and kept are %v", p.Plan.Complete, kept)
 	}
 	if !p.Plan.Complete {
-		t.Skip("this machine was too busy to measure all in 30 s, so there is nothing to find again")
+		t.Skip("this machine was too busy to measure all in 5 minutes, so there is nothing to find again")
 	}
 	if err := e.Close(); err != nil {
 		t.Fatal(err)
 	}
 
 	rt.opened = nil
-	again := planningEngine(t, rt, dir)
+	again := planningEngine(t, rt, shippedModels(t), dir)
 	ready(t, again, pairRecipe(t))
 	q, err := again.Profile(t.Context(), "pcb-pair", "", false)
 	if err != nil {
@@ -150,8 +153,11 @@ func (b lookingBatch) Run() ([]decode.Output, error) { b.see(); return b.WideBat
 func (b lookingBatch) RunWide() ([]decode.Output, error) { b.see(); return b.WideBatch.RunWide() }
 
 func TestAModelIsMeasuredOnItsGoldenSet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("measures a real model")
+	}
 	rt := &looking{Runtime: newORT(t)}
-	e := planningEngine(t, rt, "")
+	e := planningEngine(t, rt, quickModels(t), "")
 	if _, err := e.Profile(t.Context(), "pcb-pair", "", false); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +167,10 @@ func TestAModelIsMeasuredOnItsGoldenSet(t *testing.T) {
 }
 
 func TestProfileMeasuresWhatIsNotLoaded(t *testing.T) {
-	e := planningEngine(t, newORT(t), "")
+	if testing.Short() {
+		t.Skip("measures a real model")
+	}
+	e := planningEngine(t, newORT(t), quickModels(t), "")
 	p, err := e.Profile(t.Context(), "pcb-pair", "", false)
 	if err != nil {
 		t.Fatal(err)

@@ -56,7 +56,7 @@ func TestTooLateIsSaidAtOnce(t *testing.T) {
 
 func TestWorkersTeachTheQueueAndSessionsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 10})
+		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 10})
 		quiet(t, err)
 		defer b.Close()
 		s := newWide(20*ms, 11*ms)

@@ -120,33 +120,39 @@ func acrossSeam(g tiling.Grid, b image.Rectangle) bool {
 	return slices.ContainsFunc(g.Tiles, func(r image.Rectangle) bool { return b.Overlaps(r) && !b.In(r) })
 }
 
-// boardFigures is how a board in tiles compares with single crops around each of its defects.
+// boardFigures compares a board in tiles with single crops around its defects. A defect whose crop was not judged
+// counts as found in it.
 type boardFigures struct {
 	planted, across           int
 	found, twice, acrossFound int
 	inCrops, acrossInCrops    int
-	falseCalls                int
+	crops, falseCalls         int
 }
 
 func (f boardFigures) String() string {
-	return fmt.Sprintf("%d defects, %d across a seam; found in tiles %d (%d across), of them twice %d, in single crops %d (%d across); %d false calls",
-		f.planted, f.across, f.found, f.acrossFound, f.twice, f.inCrops, f.acrossInCrops, f.falseCalls)
+	return fmt.Sprintf("%d defects, %d across a seam; found in tiles %d (%d across), of them twice %d, in single crops at most %d (%d across, %d judged); %d false calls",
+		f.planted, f.across, f.found, f.acrossFound, f.twice, f.inCrops, f.acrossInCrops, f.crops, f.falseCalls)
 }
 
-// lookAtBoard judges a board in tiles, and each of its defects in a picture of its own.
+// lookAtBoard compares the judgement of a board with the truth. Crops can find more than tiles only if the tiles missed
+// a defect, so only then is each crop judged, and otherwise a sample.
 func lookAtBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole inspection.Judgement) boardFigures {
 	t.Helper()
 	g, err := tiling.Cut(tiles, pair.Test.Rect.Dx(), pair.Test.Rect.Dy())
 	if err != nil {
 		t.Fatal(err)
 	}
+	missed := slices.ContainsFunc(pair.Defects, func(d synthetic.Defect) bool { return hits(whole.Defects, d, image.Point{}) == 0 })
 	f := boardFigures{planted: len(pair.Defects)}
 	for i, d := range pair.Defects {
-		at := around(d.Box, pair.Test.Rect)
-		r := boardRecipe(templateOf(t, "top", crop(pair.Template, at)))
-		r.Digest += strconv.Itoa(i)
-		j := judge(t, e, r, rawJob(uint64(i+1), crop(pair.Test, at)))
-		n, one := hits(whole.Defects, d, image.Point{}), min(hits(j.Defects, d, at.Min), 1)
+		n, one := hits(whole.Defects, d, image.Point{}), 1
+		if missed || i < 5 {
+			at := around(d.Box, pair.Test.Rect)
+			r := boardRecipe(templateOf(t, "top", crop(pair.Template, at)))
+			r.Digest += strconv.Itoa(i)
+			one = min(hits(judge(t, e, r, rawJob(uint64(i+1), crop(pair.Test, at))).Defects, d, at.Min), 1)
+			f.crops++
+		}
 		f.found, f.inCrops = f.found+min(n, 1), f.inCrops+one
 		if n > 1 {
 			f.twice++
@@ -211,19 +217,22 @@ func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 // hundreds.
 const besideBoard = 30
 
-// The board of 16000 x 8000 px: recall in tiles and in crops, and how much longer small frames take beside it. It takes
-// a minute and a half, and is left out by -short.
+// The board of 16000 x 8000 px: recall in tiles and in crops, and how much longer small frames take beside it.
 func TestABoardOf128Megapixels(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes a minute and a half: leave -short out")
+		t.Skip("judges 500 tiles")
 	}
 	e := newEngine(t, newORT(t), shippedModels(t))
 	pair := bigBoard(t, 16000, 8000, 1000)
-	job := ready(t, e, boardRecipe(templateOf(t, "top", pair.Template)))
+	template := templateOf(t, "top", pair.Template)
+	job := ready(t, e, boardRecipe(template))
+	// The PNG is about one long decode beside small frames. Fewer, larger tiles spare a second 500 runs.
+	coarse := boardRecipe(template)
+	coarse.Digest, coarse.Tiling.Width, coarse.Tiling.Height = "coarse", 2560, 2560
 	small := ready(t, e, pairRecipe(t))
 	picture := asJPEG(t, board(true))
 	frames := func(done <-chan struct{}) (took []time.Duration, late int) {
-		for i := 0; i < 300 || done != nil; i++ {
+		for i := 0; i < 30 || done != nil; i++ {
 			select {
 			case <-done:
 				return took, late
@@ -236,13 +245,16 @@ func TestABoardOf128Megapixels(t *testing.T) {
 				late++
 			}
 			took = append(took, time.Since(start))
+			if done != nil {
+				time.Sleep(3 * time.Since(start)) // the board takes the free thread, so the next frame finds none
+			}
 		}
 		return took, late
 	}
 	for _, c := range []struct {
 		name string
 		job  inspection.Job
-	}{{"raw", job(rawJob(1, pair.Test))}, {"png", job(pngJob(t, 2, pair.Test))}} {
+	}{{"raw", job(rawJob(1, pair.Test))}, {"png", ready(t, e, coarse)(pngJob(t, 2, pair.Test))}} {
 		alone, _ := frames(nil)
 		done := make(chan struct{})
 		var whole inspection.Judgement

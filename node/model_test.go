@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/modeltest"
 	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/node/nodetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -50,7 +51,8 @@ func readFile(t testing.TB, path string) []byte {
 // shipped returns graph and manifest of the model that ships, without its golden set.
 func shipped(t *testing.T) (graph, manifest []byte) {
 	t.Helper()
-	return readFile(t, "../models/pcb-pair/1/model.onnx"), models.Without(readFile(t, "../models/pcb-pair/1/model.yaml"), "golden", "variants")
+	manifest = models.Without(readFile(t, "../models/pcb-pair/1/model.yaml"), "golden", "variants")
+	return readFile(t, "../models/pcb-pair/1/model.onnx"), modeltest.SmallBatches(manifest)
 }
 
 // model asks how a model stands.
@@ -166,9 +168,20 @@ func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
 		{"no manifest to be read", graph, []byte("task: detec\n"), []string{"model.yaml", "task"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := boardsOn(t, writeModel(t, "pcb-own", c.graph, c.manifest), "pcb-own", nil)
+			dir := modeltest.Dir(t)
+			if err := os.CopyFS(dir, os.DirFS(writeModel(t, "pcb-own", c.graph, c.manifest))); err != nil {
+				t.Fatal(err)
+			}
+			h := boardsOn(t, dir, "pcb-own", nil)
 			h.WriteRecipe("sound.yaml", nodetest.BoardRecipe("sound"))
 			nodetest.Until(t, "the other recipe is ready", func() error { return h.sound() })
+			// The node ends its start a moment after the last recipe has come into force.
+			nodetest.Until(t, "the node is ready", func() error {
+				if r := h.Readiness(); !r.Ready {
+					return fmt.Errorf("%+v", r)
+				}
+				return nil
+			})
 			if r := h.settle(); !r.Ready || !mentions(r.Warnings, append(c.says, boards)...) {
 				t.Errorf("/readyz says %+v, want ready for the other recipe, and a warning with %q", r, c.says)
 			}

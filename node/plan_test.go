@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/node"
@@ -28,9 +27,9 @@ func (h *testNode) profile(measure bool) *assayv1.ProfileModelResponse {
 func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	graph, manifest := shipped(t)
 	// Batches of one alone, so that the rounds are over before the time is on a busy machine too.
-	manifest = []byte(strings.Replace(string(manifest), "batch_sizes: [1, 2, 4, 8]", "batch_sizes: [1]", 1))
+	manifest = []byte(strings.Replace(string(manifest), "batch_sizes: [1, 2]", "batch_sizes: [1]", 1))
 	dir := writeModel(t, "pcb-pair", graph, manifest)
-	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) { c.Inference.Measure, c.Inference.Threads = 20*time.Second, 2 })
+	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) { c.Inference.Measure, c.Inference.Threads = patience, 2 })
 	h.WaitReady()
 	first := h.profile(false)
 	if first.GetCached() || !first.GetLoaded() || !first.GetComplete() || len(first.GetSurface()) != 3 || first.GetDevice() != "cpu" || !holds(first.GetModel().GetVersion(), "1") {
@@ -83,7 +82,7 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 		t.Fatal("the graph does not say how it scales the bytes of a picture")
 	}
 	files["model.int8.onnx"] = bytes.Replace(files["model.int8.onnx"], scale, []byte("byte_scale\x4a\x04\x81\x80\x00\x3c"), 1)
-	files["model.yaml"] = bytes.Replace(files["model.yaml"], []byte("batch_sizes: [1, 2, 4, 8]"), []byte("batch_sizes: [1]"), 1)
+	files["model.yaml"] = bytes.Replace(files["model.yaml"], []byte("batch_sizes: [1, 2]"), []byte("batch_sizes: [1]"), 1)
 	dir := t.TempDir()
 	for name, data := range files {
 		path := filepath.Join(dir, "pcb-pair", "1", filepath.FromSlash(name))
@@ -94,7 +93,7 @@ func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) { c.Inference.Measure = 20 * time.Second })
+	h := boardsOn(t, dir, "pcb-pair", func(c *node.Config) { c.Inference.Measure = patience })
 	for _, start := range []string{"first", "second"} {
 		h.WaitReady()
 		says := []string{"pcb-pair@1", "graph int8 is not used", "golden/board-", "default runs instead"}

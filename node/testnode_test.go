@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/modeltest"
 	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/node/nodetest"
 	"github.com/assay-vision/assay/proto"
@@ -50,7 +51,13 @@ func open(t testing.TB, change func(*node.Config)) *testNode {
 // prepare is a node with templates, without a recipe, that was not started.
 func prepare(t testing.TB, change func(*node.Config)) *testNode {
 	t.Helper()
-	h := &testNode{Node: nodetest.Prepare(t, change), t: t, series: nodetest.Series(t)}
+	n := nodetest.Prepare(t, func(c *node.Config) {
+		c.Models.Dir = modeltest.Dir(t)
+		if change != nil {
+			change(c)
+		}
+	})
+	h := &testNode{Node: n, t: t, series: nodetest.Series(t)}
 	h.WriteTemplates(h.series)
 	return h
 }

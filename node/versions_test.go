@@ -25,6 +25,8 @@ import (
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/modeltest"
+	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/node/nodetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -42,7 +44,7 @@ func shippedFiles(t testing.TB, note string) map[string][]byte {
 	for _, name := range m.Files() {
 		out[name] = readFile(t, filepath.Join(dir, filepath.FromSlash(name)))
 	}
-	out["model.yaml"] = append(manifest, "# "+note+"\n"...)
+	out["model.yaml"] = append(modeltest.SmallBatches(manifest), "# "+note+"\n"...)
 	return out
 }
 
@@ -116,8 +118,11 @@ func (h *testNode) judging(s *camera.Stream) string {
 	return h.get(o.Answer.ID).Judgements[0].Model.Version
 }
 
+// withoutModelsDir is the default: the shipped model judges, and pushed versions go into the data directory.
+func withoutModelsDir(c *node.Config) { c.Models.Dir = "" }
+
 func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
-	h := open(t, nil)
+	h := open(t, withoutModelsDir)
 	s := h.camera("cam-1", nil)
 	two := h.mustPush("2", "two")
 	if got := h.judging(s); got != "1" {
@@ -158,7 +163,7 @@ func TestAVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 
 // Whatever is wrong with a version, the one before goes on judging, and nothing is recorded.
 func TestAVersionThatFailsChangesNothing(t *testing.T) {
-	h := open(t, nil)
+	h := open(t, withoutModelsDir)
 	s := h.camera("cam-1", nil)
 	off := shippedFiles(t, "off")
 	text := string(off["model.yaml"])
@@ -239,7 +244,7 @@ func (h *testNode) recipeOrNil(name string) *assayv1.Recipe {
 
 // A graph that is damaged on the node's disk after it was pushed does not come into force.
 func TestAGraphDamagedOnDiskIsNotActivated(t *testing.T) {
-	h := open(t, nil)
+	h := open(t, withoutModelsDir)
 	s := h.camera("cam-1", nil)
 	h.mustPush("2", "two")
 	at := filepath.Join(h.Config.Node.DataDir, "models", "pcb-pair", "2", "model.onnx")
@@ -414,8 +419,12 @@ func BenchmarkSwitch(b *testing.B) {
 	const frames, budget = 500, 150 * time.Millisecond
 	for _, switching := range []bool{false, true} {
 		b.Run(fmt.Sprintf("switching=%v", switching), func(b *testing.B) {
-			h := open(b, nil)
-			h.mustPush("2", "two")
+			h := open(b, withoutModelsDir)
+			files := shippedFiles(b, "two")
+			files["model.yaml"] = readFile(b, "../models/pcb-pair/1/model.yaml") // a switch warms up every batch size
+			if _, err := h.push("2", files); err != nil {
+				b.Fatal(err)
+			}
 			for b.Loop() {
 				activations, late := 0, 0
 				act := func(i int) {

@@ -8,9 +8,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
 debian_packages=(libopencv-dev libjpeg-dev pkg-config g++ strace)
 if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for camera/genicam
-# The operator's page is tried in a browser; any Chromium will do.
-if [ "${1:-}" = tests ] && ! command -v chromium chromium-browser google-chrome >/dev/null; then
-  debian_packages+=(chromium)
+# The operator's page is tested in a browser. Debian's headless shell is the quickest; elsewhere any Chromium will do.
+if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
+  if grep -qsx ID=debian /etc/os-release; then
+    debian_packages+=(chromium-headless-shell)
+  elif ! command -v chromium-headless-shell chromium chromium-browser google-chrome >/dev/null; then
+    debian_packages+=(chromium)
+  fi
 fi
 # Tests and the cluster demo (`setup.sh postgres`) start private servers from PostgreSQL's programs.
 if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then

@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # Everything that must hold before a change goes in, in stages, the quick ones first. The first stage that fails ends
-# it. The seconds of each stage and their total are printed at the end, also after a failure.
+# it. The seconds of each stage and their total are printed at the end, also after a failure. See docs/testing.md.
+#
+#     test.sh        all checks
+#     test.sh short  the quick ones
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -9,6 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 report=()
 current=
 since=0
+browser= # the process group of the browser tests, while they run
 stage() {
   current=$1 since=$SECONDS
   shift
@@ -19,6 +23,7 @@ stage() {
 }
 finish() {
   local status=$?
+  [ -z "$browser" ] || kill -- "-$browser" 2>/dev/null || true
   printf '\n== stages\n'
   [ ${#report[@]} -eq 0 ] || printf '%s\n' "${report[@]}"
   [ -z "$current" ] || printf '%6d s  %s FAILED\n' $((SECONDS - since)) "$current"
@@ -33,38 +38,62 @@ check_format() {
   [ -z "$unformatted" ] || { printf 'not formatted, run gofmt -w on:\n%s\n' "$unformatted"; return 1; }
 }
 
+# Compiles every package and links the programs into build/DIR, where an unchanged one need not be linked again.
+build_into() { # DIR
+  go list -export ./... >/dev/null
+  go build -ldflags='-s -w' -o "build/$1/" ./...
+}
+
 # Without our tags gocv is not compiled: this is what somebody gets who types `go build ./...` without OpenCV at hand.
-build_untagged() { GOFLAGS=-buildvcs=false go build ./...; }
+build_untagged() { GOFLAGS=-buildvcs=false build_into untagged; }
 
-# The rooms that start real nodes, and kill them, come last.
-is_end_to_end() { [[ $1 =~ /(node|cmd|benchmarks)(/|$) ]]; }
+# gotestsum shows one line a package, the output of what failed, and every skipped test with its reason.
+#   -count=1  the test cache does not see the data sets, ONNX Runtime and the programs that tests open and start
+#   -vet=off  vet has its own stage
+#   -p        more packages than cores, because many tests wait for a timer, a disk or another process
+#   -timeout  for tests that hang: a busy machine makes them slow, never red
+run_tests() { # flags of go test, then packages
+  go tool -modfile=tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg --hide-summary="${hide:-none}" -- \
+    -count=1 -vet=off -p $(($(nproc) + 2)) -timeout=60m "$@"
+}
 
-# gotestsum shows one line a package, the output of what failed, and every skipped test with its reason. -count=1: the
-# test cache does not see the data sets, the ONNX Runtime library and the programs that tests open and start.
-run_tests() { # rooms|end-to-end, then flags of go test
-  local all package selected=() which=$1
-  shift
-  all=$(go list ./...)
-  for package in $all; do
-    if is_end_to_end "$package"; then
-      [ "$which" = rooms ] || selected+=("$package")
-    else
-      [ "$which" = end-to-end ] || selected+=("$package")
-    fi
-  done
-  [ ${#selected[@]} -gt 0 ] || { echo "no package to test: $which"; return 1; }
-  go tool -modfile=tools/go.mod gotestsum --format pkgname -- -count=1 "$@" "${selected[@]}"
+# Packages start in the order given. The longest go first, so that no core is idle at the end.
+test_all() { run_tests ./store ./cmd/assay ./cmd/assayd ./node ./inference ./benchmarks ./server ./...; }
+
+test_short() {
+  local packages
+  packages=$(go list ./... | grep -vE '/(node|cmd/assayd?|benchmarks)$')
+  # shellcheck disable=SC2086 # one word for each package
+  hide=skipped run_tests -short ./store ./inference ./server $packages
+}
+
+# The browser tests wait much of their time, so they run beside the Go tests. Their output is shown afterwards.
+start_browser_tests() {
+  set -m
+  scripts/web.sh e2e </dev/null >build/browser-tests.log 2>&1 &
+  browser=$!
+  set +m
+}
+await_browser_tests() {
+  local status=0
+  wait "$browser" || status=$?
+  browser=
+  cat build/browser-tests.log
+  return "$status"
 }
 
 stage setup scripts/setup.sh tests
 stage format check_format
 stage page scripts/web.sh test
-stage compile go build ./...
+if [ "${1:-}" = short ]; then
+  stage "packages, short" test_short
+  exit
+fi
+stage compile build_into test-programs # cmd/programtest finds them there
+start_browser_tests
 stage vet go vet ./...
 stage lint make --no-print-directory lint
 stage "plain build" build_untagged
 stage "windows build" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false go build -o build/assay.exe ./cmd/assay
-# The time-outs are for tests that hang: a busy machine makes them slow, never red.
-stage rooms run_tests rooms -timeout=40m
-stage "end to end" run_tests end-to-end -timeout=40m
-stage "page in a browser" scripts/web.sh e2e
+stage packages test_all
+stage "rest of the browser tests" await_browser_tests

@@ -75,6 +75,9 @@ func (g *guarded) request(t *testing.T, method, url, key, body string) (reply, s
 }
 
 func TestAnonymousBytesAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real time-outs")
+	}
 	t.Parallel() // it waits for the grace period
 	g := openGuarded(t)
 	health, ctx := healthgrpc.NewHealthClient(g.secure), testContext(t)

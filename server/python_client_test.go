@@ -99,6 +99,9 @@ func TestPythonClient(t *testing.T) {
 
 // A node that is too slow: the camera's own verdict is there at the deadline, and the node hears of it.
 func TestPythonClientDeadline(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real time-outs")
+	}
 	d := open(t, nil)
 	told := make(chan struct{})
 	d.desk.fail = func() error { // the first time it is not recorded, and has to be sent again

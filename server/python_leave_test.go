@@ -12,6 +12,9 @@ import (
 )
 
 func TestPythonClientLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real time-outs")
+	}
 	var filled atomic.Bool
 	full := openWith(t, nil, func(d *server.Deps) {
 		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DiskFailing: filled.Load()} }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,9 +28,20 @@ func seenEntry(key inspection.FrameKey) inspection.Entry {
 // TestSeqCacheAgreesWithTheDatabase: whatever is recorded, refused, forgotten and restarted in whatever order, a
 // look-up says what the database says, and what is remembered never calls a row new.
 func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
+	migrated := t.TempDir()
+	empty, err := Open(t.Context(), Config{Dir: migrated}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := empty.Close(); err != nil {
+		t.Fatal(err)
+	}
 	answered := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS(migrated)); err != nil {
+			rt.Fatal(err)
+		}
 		open := func() *Store {
 			s, err := Open(t.Context(), Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 			if err != nil {

@@ -157,6 +157,9 @@ func TestOpenSSLInterop(t *testing.T) {
 }
 
 func TestJavaInterop(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a Java compiler")
+	}
 	if out, err := exec.CommandContext(t.Context(), "java", "--list-modules").Output(); err != nil || !bytes.Contains(out, []byte("jdk.compiler")) {
 		t.Skip("no JDK is installed")
 	}

@@ -1,5 +1,7 @@
 package synthetic
 
+import "bytes"
+
 // canvas is the master: one byte a pixel, 1 for copper, with a border on every side so that a shifted scan still finds
 // copper.
 type canvas struct {
@@ -43,29 +45,45 @@ func (c *canvas) tidy(copper, ground int) {
 	c.replaceShortRuns(0, ground)
 }
 
+// replaceShortRuns flips the runs of v that are shorter than limit, along rows and then along columns. A run at the
+// border goes on outside and stays.
 func (c *canvas) replaceShortRuns(v byte, limit int) {
 	for y := range c.height {
-		c.replaceInLine(v, y*c.width, 1, c.width, limit)
+		replaceInRow(c.pix[y*c.width:][:c.width], v, limit)
 	}
-	for x := range c.width {
-		c.replaceInLine(v, x, c.width, c.height, limit)
+	// Columns are followed row by row, in the order of memory.
+	starts := make([]int, c.width) // the row in which each column's run began
+	for y := 1; y < c.height; y++ {
+		above, row := c.pix[(y-1)*c.width:][:c.width], c.pix[y*c.width:][:c.width]
+		for x, p := range row {
+			switch {
+			case p == above[x]:
+			case p == v:
+				starts[x] = y
+			case starts[x] > 0 && y-starts[x] < limit:
+				for k := starts[x]; k < y; k++ {
+					c.pix[k*c.width+x] = p
+				}
+			}
+		}
 	}
 }
 
-// replaceInLine flips the runs of v that are shorter than limit; a run at the border goes on outside and stays.
-func (c *canvas) replaceInLine(v byte, start, step, n, limit int) {
-	run := 0
-	for i := range n {
-		p := start + i*step
-		if c.pix[p] == v {
-			run++
-			continue
+func replaceInRow(row []byte, v byte, limit int) {
+	for first := true; ; first = false {
+		run := bytes.IndexByte(row, 1-v)
+		if run < 0 {
+			return
 		}
-		if run > 0 && run < limit && run < i {
-			for k := 1; k <= run; k++ {
-				c.pix[p-k*step] = 1 - v
+		if run < limit && !first {
+			for x := range run {
+				row[x] = 1 - v
 			}
 		}
-		run = 0
+		gap := bytes.IndexByte(row[run:], v)
+		if gap < 0 {
+			return
+		}
+		row = row[run+gap:]
 	}
 }

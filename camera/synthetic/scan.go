@@ -1,6 +1,10 @@
 package synthetic
 
-import "image"
+import (
+	"encoding/binary"
+	"image"
+	"math"
+)
 
 // The scan's box: five pixels, so that corners round off as in an etched and scanned board and an edge can fray by up
 // to two pixels.
@@ -26,41 +30,51 @@ func (s scanner) scan(c *canvas) *image.Gray {
 	// One column of sums per master column that the box reaches: the box and, for the fraction, one more at the low
 	// end.
 	left := c.border - ix - boxSide/2 - 1
-	sums := make([]int32, s.width+boxSide+1)
+	sums := make([]byte, s.width+boxSide+1)
 	for y := range s.height {
 		top := (y + c.border - iy - boxSide/2 - 1) * c.width
-		clear(sums)
-		for k := range boxSide + 1 {
-			weight := int32(unit)
-			switch k {
-			case 0:
-				weight = int32(fy)
-			case boxSide:
-				weight = int32(unit - fy)
-			}
-			row := c.pix[top+k*c.width+left:][:len(sums)]
-			for x, v := range row {
-				sums[x] += weight * int32(v)
-			}
-		}
+		sumColumns(sums, c.pix[top+left:], c.width, uint64(fy))
 		s.threshold(sums, int32(fx), y, out.Pix[y*out.Stride:][:s.width])
 	}
 	return out
 }
 
-// threshold writes one row: black where the box holds more copper than the noisy half.
-func (s scanner) threshold(sums []int32, fx int32, y int, row []byte) {
-	inner := sums[1] + sums[2] + sums[3] + sums[4] // the four columns that always count in full
-	for x := range row {
-		value := fx*sums[x] + unit*inner + (unit-fx)*sums[x+5]
-		black := value > boxFull/2
-		if s.noise > 0 && value > 0 && value < boxFull {
-			black = int(value) > boxFull/2+s.disturbance(x, y)
+// sumColumns adds up six rows of pix, the first weighted by fy sixteenths and the last by the rest. A sum is at most
+// 80, so eight columns are added in one word without a carry.
+func sumColumns(sums, pix []byte, stride int, fy uint64) {
+	for next := 0; next < len(sums); next += 8 {
+		x := min(next, len(sums)-8)
+		row := func(k int) uint64 { return binary.LittleEndian.Uint64(pix[k*stride+x:]) }
+		binary.LittleEndian.PutUint64(sums[x:], fy*row(0)+unit*(row(1)+row(2)+row(3)+row(4))+(unit-fy)*row(5))
+	}
+}
+
+// threshold writes one row, which starts out black: it stays so where the box holds more copper than the noisy half.
+func (s scanner) threshold(sums []byte, fx int32, y int, row []byte) {
+	const allCopper = 0x0101010101010101 * boxSide * unit
+	reach := 5*s.noise/4 + 1 // no disturbance is larger
+	for next := 0; next < len(row); next += 8 {
+		from := min(next, len(row)-8)
+		// Most runs of eight pixels are far from any edge.
+		a, b := binary.LittleEndian.Uint64(sums[from:]), binary.LittleEndian.Uint64(sums[from+boxSide:])
+		if a == allCopper && b == allCopper {
+			continue
 		}
-		if !black {
-			row[x] = 255
+		if a|b == 0 {
+			binary.LittleEndian.PutUint64(row[from:], math.MaxUint64)
+			continue
 		}
-		inner += sums[x+5] - sums[x+1]
+		for x := from; x < from+8; x++ {
+			box := sums[x : x+boxSide+1]
+			inner := int32(box[1]) + int32(box[2]) + int32(box[3]) + int32(box[4])
+			excess := int(fx*int32(box[0])+unit*inner+(unit-fx)*int32(box[5])) - boxFull/2
+			if -reach <= excess && excess <= reach {
+				excess -= s.disturbance(x, y)
+			}
+			if excess <= 0 {
+				row[x] = 255
+			}
+		}
 	}
 }
 

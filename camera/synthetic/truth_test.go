@@ -85,6 +85,9 @@ func (m areaMap) islands(value byte, box image.Rectangle) int {
 // Each class does to the conductors what its name says: counted over the whole board where edges are clean, and around
 // the box where they are ragged (at the picture's border, raggedness alone cuts and joins slivers).
 func TestDefectsDoWhatTheirClassSays(t *testing.T) {
+	if testing.Short() {
+		t.Skip("renders 90 boards")
+	}
 	copperChange := map[string]int{Open: 1, Short: -1, Copper: 1}
 	seen := map[string]int{}
 	for seed := range uint64(90) {

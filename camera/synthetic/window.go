@@ -1,6 +1,9 @@
 package synthetic
 
-import "image"
+import (
+	"bytes"
+	"image"
+)
 
 // window is a cut-out of the master around one possible defect, where its effect on the copper is tried out.
 type window struct {
@@ -55,34 +58,53 @@ func (w window) pieces(v byte) (labels []int32, sizes []int) {
 		}
 		sizes = append(sizes, 0)
 		label := int32(len(sizes))
-		labels[start] = label
 		stack = append(stack, start)
-		for len(stack) > 0 {
+		for len(stack) > 0 { // a scanline fill
 			i := stack[len(stack)-1]
 			stack = stack[:len(stack)-1]
-			sizes[label-1]++
-			x := i % width
-			visit := func(j int) {
-				if w.copper[j] == v && labels[j] == 0 {
-					labels[j] = label
-					stack = append(stack, j)
-				}
+			if labels[i] != 0 {
+				continue
 			}
-			if x > 0 {
-				visit(i - 1)
+			from, to := w.runAt(i)
+			sizes[label-1] += to - from
+			for j := from; j < to; j++ {
+				labels[j] = label
 			}
-			if x < width-1 {
-				visit(i + 1)
+			if from >= width {
+				stack = w.appendRuns(stack, v, from-width, to-width)
 			}
-			if i >= width {
-				visit(i - width)
-			}
-			if i+width < len(w.copper) {
-				visit(i + width)
+			if to+width <= len(w.copper) {
+				stack = w.appendRuns(stack, v, from+width, to+width)
 			}
 		}
 	}
 	return labels, sizes
+}
+
+// runAt returns the run of equal pixels around pixel i, within its row.
+func (w window) runAt(i int) (from, to int) {
+	first, other := i-i%w.area.Dx(), 1-w.copper[i]
+	from, to = first+bytes.LastIndexByte(w.copper[first:i], other)+1, first+w.area.Dx()
+	if n := bytes.IndexByte(w.copper[i:to], other); n >= 0 {
+		to = i + n
+	}
+	return from, to
+}
+
+// appendRuns appends one pixel of each run of v between from and to.
+func (w window) appendRuns(pixels []int, v byte, from, to int) []int {
+	for {
+		gap := bytes.IndexByte(w.copper[from:to], v)
+		if gap < 0 {
+			return pixels
+		}
+		pixels = append(pixels, from+gap)
+		run := bytes.IndexByte(w.copper[from+gap:to], 1-v)
+		if run < 0 {
+			return pixels
+		}
+		from += gap + run
+	}
 }
 
 // count is the number of connected areas of copper and of ground.

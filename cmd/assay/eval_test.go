@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/childnode"
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/models/modeltest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -39,7 +40,8 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) })
+	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) },
+		"models.dir="+modeltest.Dir(t))
 	if err != nil {
 		t.Fatal(err)
 	}

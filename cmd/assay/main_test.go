@@ -15,6 +15,8 @@ import (
 
 	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/cmd/assay/childnode"
+	"github.com/assay-vision/assay/cmd/programtest"
+	"github.com/assay-vision/assay/models/modeltest"
 )
 
 // bin holds assay and assayd as a user would build them.
@@ -22,21 +24,12 @@ var bin string
 
 func TestMain(m *testing.M) {
 	_ = os.Setenv("ASSAYD_INFERENCE__MEASURE", "0") // a test that wants its model measured asks for it
-	dir, err := os.MkdirTemp("", "assay-cli-")
-	if err == nil {
-		bin = dir
-		if out, buildErr := exec.Command("go", "build", "-o", dir, "../...").CombinedOutput(); buildErr != nil {
-			err = fmt.Errorf("build the programs: %w\n%s", buildErr, out)
-		}
-	}
-	code := 1
-	if err != nil {
+	var err error
+	if bin, err = programtest.Build("cmd/..."); err != nil {
 		fmt.Fprintln(os.Stderr, err)
-	} else {
-		code = m.Run()
+		os.Exit(1)
 	}
-	_ = os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // assay runs the command line and returns what it printed and its exit status.
@@ -67,6 +60,7 @@ func node(t *testing.T, settings ...string) *childnode.Node {
 	if err := series.WriteRecipe(filepath.Join(dir, "recipes"), "demo-board", patience); err != nil {
 		t.Fatal(err)
 	}
+	settings = append([]string{"models.dir=" + modeltest.Dir(t)}, settings...)
 	n, err := childnode.Start(t.Context(), filepath.Join(bin, "assayd"), dir, func(what string) { t.Log(what) }, settings...)
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -26,7 +27,7 @@ func (a *app) profileCommand() *cobra.Command {
 				return err
 			}
 			defer conn.Close()
-			ctx, cancel := cli.CallContext(cmd.Context())
+			ctx, cancel := context.WithTimeout(cmd.Context(), activationTime) // the node may load and measure the model
 			defer cancel()
 			name, ver, _ := strings.Cut(args[0], "@")
 			p, err := assayv1.NewModelServiceClient(conn).ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: name, Version: ver, Measure: measure})

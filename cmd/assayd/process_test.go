@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/assay-vision/assay/camera/synthetic"
+	"github.com/assay-vision/assay/models/modeltest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -33,6 +34,7 @@ const patience = 10 * time.Minute
 type site struct {
 	t             *testing.T
 	data, recipes string
+	models        string
 	grpc, http    string
 	set           []string // further --set
 	under         []string // a program, with its arguments, that runs assayd
@@ -46,6 +48,7 @@ func newSite(t *testing.T, data string, budget time.Duration) *site {
 		data = filepath.Join(dir, "data")
 	}
 	s := &site{t: t, data: data, recipes: filepath.Join(dir, "recipes"), grpc: freeAddr(t), http: freeAddr(t)}
+	s.models = modeltest.Dir(t)
 	if err := series(t).WriteRecipe(s.recipes, recipeName, budget); err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +74,7 @@ func freeAddr(t *testing.T) string {
 func (s *site) args(more ...string) []string {
 	args := []string{"--set", "node.name=under-test", "--set", "node.data_dir=" + s.data, "--set", "recipes.dir=" + s.recipes,
 		"--set", "listen.grpc=" + s.grpc, "--set", "listen.http=" + s.http}
-	for _, set := range append([]string{"images.min_free=0"}, s.set...) {
+	for _, set := range append([]string{"images.min_free=0", "models.dir=" + s.models}, s.set...) {
 		args = append(args, "--set", set)
 	}
 	return append(args, more...)
@@ -170,7 +173,7 @@ func (p *process) ready() *process {
 		select {
 		case <-p.done:
 			p.t.Fatalf("the node ended before it was ready: %v\n%s", p.err, p.log)
-		default:
+		case <-time.After(100 * time.Millisecond): // eager polling starves the threads that load the model
 		}
 		return p.status(conn).GetReady()
 	})

@@ -496,6 +496,9 @@ func TestCheckScans(t *testing.T) {
 // A flipped bit gives an error or a picture of the right size, and never a pixel of the picture before: two decodes
 // into memory marked differently must agree.
 func TestDecodeOfFlippedBitsLeaksNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("decodes thousands of damaged images")
+	}
 	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for name, im := range samples(t) {
@@ -541,6 +544,9 @@ func decodeOver(t *testing.T, w *Worker, im inspection.Image, p *Picture, mark b
 
 // What a worker decoded before must not matter: neither for a good picture, nor for one that lost its tables.
 func TestDecodeRemembersNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("decodes thousands of damaged images")
+	}
 	w, p := newTestWorker(t), newTestPicture(t)
 	pictures := samples(t)
 	for before, im := range pictures {

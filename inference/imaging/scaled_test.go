@@ -230,6 +230,9 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 // Damage that the full decode of a colour picture refuses is refused at every scale, and the other way round; and no
 // pixel is left over from the picture before.
 func TestScaledDecodeIsAsStrict(t *testing.T) {
+	if testing.Short() {
+		t.Skip("decodes thousands of damaged images")
+	}
 	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
 	rng := rand.New(rand.NewPCG(21, 22))
 	over := func(im inspection.Image, specs []Spec, p *Picture, mark byte) error {

@@ -34,7 +34,7 @@ type Node struct {
 	client *grpc.ClientConn
 }
 
-// Start starts a node on free ports, with the built-in models and an empty recipe directory that it scans every 20 ms.
+// Start starts a node on free ports, with the built-in models and an empty recipe directory that it scans every 100 ms.
 // change, if not nil, edits the configuration first. The node stops when the test ends.
 func Start(t testing.TB, change func(*node.Config)) *Node {
 	t.Helper()
@@ -51,7 +51,7 @@ func Prepare(t testing.TB, change func(*node.Config)) *Node {
 	cfg.Node.Name = "node-under-test"
 	cfg.Node.DataDir = filepath.Join(dir, "data")
 	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
-	cfg.Recipes.ScanEvery = 20 * time.Millisecond
+	cfg.Recipes.ScanEvery = 100 * time.Millisecond
 	cfg.Listen.GRPC, cfg.Listen.HTTP = "127.0.0.1:0", "127.0.0.1:0"
 	cfg.Images.MinFree = 0 // whatever is free where the tests run
 	// Profiling would add seconds to each start.
@@ -235,21 +235,19 @@ func (l *logBuffer) String() string {
 	return l.b.String()
 }
 
-// Until polls is until it returns nil. On timeout it fails the test with the last error.
+// Until polls is until it returns nil, and fails the test with the last error if that takes too long. The pauses grow:
+// on a busy machine eager polling starves the inference threads, which run at a lower priority.
 func Until(t testing.TB, what string, is func() error) {
 	t.Helper()
-	deadline := time.After(waitTimeout)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for start := time.Now(); ; {
 		err := is()
 		if err == nil {
 			return
 		}
-		select {
-		case <-tick.C:
-		case <-deadline:
+		waited := time.Since(start)
+		if waited > waitTimeout {
 			t.Fatalf("%s: not so after %v: %v", what, waitTimeout, err)
 		}
+		time.Sleep(min(5*time.Millisecond+waited/8, 250*time.Millisecond))
 	}
 }

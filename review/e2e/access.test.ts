@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { ListResults } from '../src/wire.ts'
-import { patience, press, startBrowser } from './demo.ts'
+import { patience, press, startBrowser, unmeasured } from './demo.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-access-')), data = join(dir, 'data')
 const assay = (args: string[], input = '') =>
@@ -20,7 +20,7 @@ beforeAll(async () => {
   browser = await startBrowser()
   assay(['render', join(dir, 'set'), '--boards', '8', '--products', '1'])
   node = spawn('../bin/assayd', ['access.require=always', 'listen.grpc=127.0.0.1:0', 'listen.http=127.0.0.1:0', `node.data_dir=${data}`, `recipes.dir=${dir}/set/recipes`]
-    .flatMap(s => ['--set', s]), { stdio: ['ignore', 'ignore', 'pipe'] })
+    .flatMap(s => ['--set', s]), { env: unmeasured, stdio: ['ignore', 'ignore', 'pipe'] })
   let said = ''
   address = await new Promise<string>((found, failed) => {
     node.stderr!.on('data', (more: Buffer) => {

@@ -8,7 +8,7 @@ import { listed, newPage, patience, press, startDemo, type Demo } from './demo.t
 let demo: Demo
 /** More for figures of a whole shift: REVIEW_BOARDS=200 scripts/web.sh e2e decide. */
 const boards = Number(process.env.REVIEW_BOARDS ?? 12)
-beforeAll(async () => { demo = await startDemo(boards) }, patience)
+beforeAll(async () => { demo = await startDemo(boards, process.env) }, patience) // as a user starts it
 afterAll(() => demo?.end(), patience)
 
 test('a defect that was missed is drawn, named and recorded, and can be taken back', { timeout: patience }, async () => {

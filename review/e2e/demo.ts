@@ -23,7 +23,8 @@ export interface Demo {
 }
 
 export async function startBrowser(): Promise<Browser> {
-  const executablePath = process.env.CHROMIUM ?? ['chromium', 'chromium-browser', 'google-chrome'].flatMap(name =>
+  // The headless shell is the same engine without the browser's own windows, which each new context would have to draw.
+  const executablePath = process.env.CHROMIUM ?? ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'].flatMap(name =>
     (process.env.PATH ?? '').split(delimiter).map(d => join(d, name))).find(existsSync)
   if (!executablePath) throw new Error('no Chromium on PATH: run "scripts/setup.sh tests", or name a Chromium in the variable CHROMIUM')
   return chromium.launch({
@@ -32,11 +33,14 @@ export async function startBrowser(): Promise<Browser> {
   })
 }
 
-export async function startDemo(boards: number): Promise<Demo> {
+/** The environment of a node that does not measure its model at the start, which takes seconds. */
+export const unmeasured: NodeJS.ProcessEnv = { ...process.env, ASSAYD_INFERENCE__MEASURE: '0' }
+
+export async function startDemo(boards: number, env = unmeasured): Promise<Demo> {
   if (!existsSync('../bin/assay')) throw new Error('bin/assay is missing: run scripts/build.sh')
   const browser = await startBrowser()
   const dir = mkdtempSync(join(tmpdir(), 'assay-page-'))
-  const demo = spawn('../bin/assay', ['demo', '--faulty', '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { stdio: ['ignore', 'pipe', 'pipe'] })
+  const demo = spawn('../bin/assay', ['demo', '--faulty', '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { env, stdio: ['ignore', 'pipe', 'pipe'] })
   let said = ''
   const address = await new Promise<string>((found, failed) => {
     demo.stderr.on('data', (more: Buffer) => { said += more.toString() })

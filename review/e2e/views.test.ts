@@ -137,7 +137,7 @@ test.each(views)('$name', { timeout: patience }, async view => {
     for (const words of view.says?.(texts[language]) ?? []) await page.getByText(words).first().waitFor()
     if (process.env.REVIEW_SCREENSHOTS) await page.screenshot({ path: `${process.env.REVIEW_SCREENSHOTS}/${view.name} ${language}.png` })
     // Legacy mode spares a second page for frames, which ours has none of: half the time.
-    const { violations } = await new AxeBuilder({ page }).setLegacyMode(true).analyze()
+    const { violations } = await new AxeBuilder({ page }).setLegacyMode(true).options({ resultTypes: ['violations'] }).analyze()
     found.push(...violations.flatMap(v => v.nodes.map(n => `${language}, ${theme}: ${v.id}: ${n.target} ${n.failureSummary}`)), ...await page.evaluate(small))
     await page.context().close()
   }

@@ -11,6 +11,9 @@ import (
 )
 
 func TestServerDiesWithItsParent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs PostgreSQL")
+	}
 	const parentEnv = "ASSAY_TEST_POSTGRES_PARENT"
 	if os.Getenv(parentEnv) != "" {
 		s, err := Start(t.Context(), "fsync=off")

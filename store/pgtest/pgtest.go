@@ -1,4 +1,5 @@
-// Package pgtest gives tests PostgreSQL databases. It needs no TestMain and leaves no goroutine.
+// Package pgtest gives tests PostgreSQL databases. It needs no TestMain and leaves no goroutine. Under -short it
+// skips the test.
 package pgtest
 
 import (
@@ -25,6 +26,7 @@ var (
 // so advisory locks and notification channels are shared too.
 func Database(t testing.TB) postgres.Config {
 	t.Helper()
+	skipIfShort(t)
 	s, err := shared()
 	if err != nil {
 		t.Fatal(err)
@@ -39,6 +41,7 @@ func Database(t testing.TB) postgres.Config {
 // Server returns a server that the test may kill, and its empty database. It is closed with the test.
 func Server(t testing.TB) (*pgserver.Server, postgres.Config) {
 	t.Helper()
+	skipIfShort(t)
 	s, err := pgserver.Start(t.Context(), settings...)
 	if err != nil {
 		t.Fatal(err)
@@ -49,4 +52,11 @@ func Server(t testing.TB) (*pgserver.Server, postgres.Config) {
 		}
 	})
 	return s, postgres.Config{URL: s.URL("postgres") + noTimeouts, PasswordFile: s.PasswordFile()}
+}
+
+func skipIfShort(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs PostgreSQL")
+	}
 }

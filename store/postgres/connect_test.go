@@ -13,6 +13,9 @@ import (
 )
 
 func TestAPromotedReplicaIsFoundBehindASilentHost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs PostgreSQL")
+	}
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -83,7 +83,10 @@ func grey(v float64) rgb { return rgb{v, v, v * 1.02} }
 
 // over lays a colour over another where inside, a distance in px, is above 0, with an edge of one px.
 func (v rgb) over(top rgb, inside float64) rgb {
-	a := min(max(inside+0.5, 0), 1)
+	if inside <= -0.5 {
+		return v
+	}
+	a := min(inside+0.5, 1)
 	return rgb{v.r + (top.r-v.r)*a, v.g + (top.g-v.g)*a, v.b + (top.b-v.b)*a}
 }
 
@@ -101,12 +104,16 @@ func (c cover) at(px, py float64) rgb {
 	x, y := px-c.x, py-c.y
 	x, y = x*cos+y*sin, y*cos-x*sin
 	belt := rgb{46, 58, 62}
-	if math.Mod(px+1000, 24) < 2 {
+	if (int(px)+1000)%24 < 2 {
 		belt = rgb{38, 49, 53}
 	}
 	far := math.Hypot(x, y)
+	if far > rim+1 {
+		return belt
+	}
+	angle := math.Atan2(y, x)
 	// the marks of the lathe, and how they shine
-	turned := 168 + 10*math.Sin(far/2.2) + 14*math.Cos(2*math.Atan2(y, x)-0.8)
+	turned := 168 + 10*math.Sin(far/2.2) + 14*math.Cos(2*angle-0.8)
 	v := belt.over(grey(110), rim-far).over(grey(turned), rim-8-far)
 	v = v.over(grey(90), bore+6-far)
 	if c.blocked {
@@ -118,8 +125,9 @@ func (c cover) at(px, py float64) rgb {
 		v = v.over(rgb{214, 178, 52}, min(44-math.Abs(x), 13-math.Abs(y-82)))
 		v = v.over(rgb{40, 36, 30}, min(34-math.Abs(x), 2-math.Abs(math.Abs(y-82)-5)))
 	}
-	for i, turn := range c.bolts {
-		v = c.bolt(v, x, y, i, turn)
+	if math.Abs(far-boltRing) <= washer+1 {
+		nearest := int(math.Round(angle/(math.Pi/3))+6) % 6
+		v = c.bolt(v, x, y, nearest, c.bolts[nearest])
 	}
 	if c.chip >= 0 {
 		s, k := math.Sincos(c.chip)

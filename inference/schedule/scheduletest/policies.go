@@ -45,7 +45,7 @@ func Simulate(d Device, p Policy, maxBatch int, trace []Arrival) Result {
 				res.settle(a, ends[at] <= a.Due())
 			}
 		}
-		queue = slices.Clone(keep)
+		queue = keep
 	}
 	return res
 }
@@ -77,13 +77,9 @@ func (d Device) cut(n, maxBatch int) (count, size int) {
 }
 
 // alive returns those that are not late yet when something that takes so long begins now.
-func alive(queue []Arrival, now, takes time.Duration) (live []Arrival) {
-	for _, a := range queue {
-		if now+takes <= a.Due() {
-			live = append(live, a)
-		}
-	}
-	return live
+// It reuses the queue's memory.
+func alive(queue []Arrival, now, takes time.Duration) []Arrival {
+	return slices.DeleteFunc(queue, func(a Arrival) bool { return now+takes > a.Due() })
 }
 
 // FIFO runs who came first, late or not.

@@ -1,0 +1,69 @@
+//go:build unix
+
+package programtest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+)
+
+// Failpoints is the build tag that lets ASSAY_FAILPOINT inject faults. No shipped program has it.
+const Failpoints = "assay_failpoint"
+
+// builds holds a func() (string, error) for each pattern and set of tags.
+var builds sync.Map
+
+// Program returns the path of the program in a package such as "cmd/assayd". See Build.
+func Program(t testing.TB, pkg string, tags ...string) string {
+	t.Helper()
+	dir, err := Build(pkg, tags...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, path.Base(pkg))
+}
+
+// Build builds the programs that match a pattern such as "cmd/...", with OpenCV and any further tags, and returns their
+// directory. The tests of all packages share it and must not change it. Go links a program again only if its sources
+// have changed.
+func Build(pattern string, tags ...string) (dir string, err error) {
+	once, _ := builds.LoadOrStore(fmt.Sprint(pattern, tags), sync.OnceValues(func() (string, error) {
+		return build(pattern, tags)
+	}))
+	return once.(func() (string, error))()
+}
+
+func build(pattern string, tags []string) (string, error) {
+	goMod, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		return "", fmt.Errorf("find the module: %w", err)
+	}
+	root := filepath.Dir(strings.TrimSpace(string(goMod)))
+	dir := filepath.Join(root, "build", strings.Join(append([]string{"test-programs"}, tags...), "-"))
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return "", err
+	}
+	lock, err := os.Open(dir)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", fmt.Errorf("lock %s: %w", dir, err)
+	}
+	tags = append([]string{"gocv_specific_modules", "gocv_videoio"}, tags...)
+	// Debug information takes most of the link time, and stack traces do not need it.
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-tags", strings.Join(tags, ","), "-o", dir, "./"+pattern)
+	cmd.Dir = root
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build %s: %w\n%s", pattern, err, out)
+	}
+	return dir, nil
+}

@@ -1,0 +1,2 @@
+// Package programtest builds this module's programs for tests that start them.
+package programtest

@@ -1,0 +1,40 @@
+// Package modeltest gives tests a copy of the shipped board model that loads quickly.
+package modeltest
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/assay-vision/assay/models"
+)
+
+// Dir returns a new model repository, for models.dir, whose pcb-pair@1 hides the shipped one. Graph, golden set and
+// answers are the same. It has no int8 variant and no batch above 2, so loading runs 7 samples instead of 25.
+func Dir(t testing.TB) string {
+	t.Helper()
+	const version = "pcb-pair/1"
+	root := t.TempDir()
+	files, err := fs.Sub(models.Shipped().FS, version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(filepath.Join(root, version), files); err != nil {
+		t.Fatal(err)
+	}
+	manifest, err := fs.ReadFile(files, models.ManifestFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	manifest = SmallBatches(models.Without(manifest, "variants"))
+	if err := os.WriteFile(filepath.Join(root, version, models.ManifestFile), manifest, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+// SmallBatches returns a manifest's text with the batch sizes 1 and 2.
+func SmallBatches(manifest []byte) []byte {
+	return append(models.Without(manifest, "batch_sizes"), "\nbatch_sizes: [1, 2]\n"...)
+}
