@@ -63,7 +63,7 @@ var importRules = []importRule{
 		external: []string{"github.com/yalue/onnxruntime_go", "C", "golang.org/x/sys"},
 	},
 	{
-		// The one place with OpenCV and libjpeg-turbo, but for video. x/sys is for the priority of threads that
+		// The one place with OpenCV and libjpeg-turbo. x/sys is for the priority of threads that
 		// compute.
 		path:     "inference/imaging",
 		internal: []string{"inspection"},
@@ -143,7 +143,17 @@ var importRules = []importRule{
 	{
 		path:     "camera/video",
 		internal: []string{"inspection", "camera"},
-		external: []string{"gocv.io/x/gocv"},
+	},
+	{
+		path:     "camera/rtsp",
+		internal: []string{"inspection", "camera", "camera/video"},
+		external: []string{"github.com/bluenviron/gortsplib/v5", "github.com/pion/rtp"},
+	},
+	{
+		// All C code of the camera side, in a process of its own (ADR 0043). imaging checks images as a node does.
+		path:     "cmd/assay-video",
+		internal: []string{"inspection", "camera/video", "inference/imaging"},
+		external: []string{"C", "golang.org/x/sys", "github.com/bluenviron/mediacommon/v2"},
 	},
 	{
 		// Which recipe revision and model version judge.
@@ -171,7 +181,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/genicam", "camera/synthetic", "camera/video", "store/pgserver"},
+		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "store/pgserver"},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",
@@ -203,7 +213,7 @@ var everywhere = []string{"log/slog", "github.com/prometheus/client_golang", "go
 var strict = []string{"inspection"}
 
 // guarded lists packages of the standard library that a package may import only if its row says so: SQL belongs to
-// store, C to the two packages around native libraries, HTTP to the packages with a port or a sink.
+// store, C to the packages around native libraries, HTTP to the packages with a port or a sink.
 var guarded = []string{"C", "database/sql", "net/http", "log/slog"}
 
 // testsOf names the packages whose test code is held to a list too: besides the package itself it may import these.

@@ -7,6 +7,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
 debian_packages=(libopencv-dev libjpeg-dev pkg-config g++ strace)
+# For assay-video. Its tests encode with ffmpeg and cjpeg.
+debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
+if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
 if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for camera/genicam
 # The operator's page is tested in a browser. Debian's headless shell is the quickest; elsewhere any Chromium will do.
 if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
@@ -43,8 +46,8 @@ need_programs() {
 
 install_debian_packages() {
   if ! command -v dpkg-query >/dev/null; then
-    command -v pkg-config >/dev/null && pkg-config --exists opencv4 libjpeg && return
-    die "this is not Debian, and pkg-config does not find opencv4 and libjpeg. Install OpenCV 4 and libjpeg-turbo with their headers, pkg-config, g++ and strace, then run this again."
+    command -v pkg-config >/dev/null && pkg-config --exists opencv4 libjpeg libavcodec libavformat libswscale && return
+    die "this is not Debian, and pkg-config does not find all libraries. Install OpenCV 4, FFmpeg 5 and libjpeg-turbo with their headers, pkg-config, g++ and strace, then run this again."
   fi
   local package status missing=()
   for package in "${debian_packages[@]}"; do

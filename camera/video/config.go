@@ -5,49 +5,74 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Config says which film to read.
-type Config struct {
-	// Path is the film's file: any container and codec that the machine's OpenCV reads.
-	Path string
-	// NoSerial leaves the serial empty; false means the film's name without ending, "-" and the frame's number in six
-	// digits, from 1.
-	NoSerial bool
-	// MaxBytes is the largest frame, in bytes of raw pixels (3 x width x height); a film with larger ones is refused. 0
-	// means 64 MiB, what a node takes by default.
-	MaxBytes int64
+// Colour overrides how YUV becomes RGB, for a stream that declares it wrongly or not at all. An empty field means what
+// the stream declares, else BT.601 and limited range. JPEG that is passed on undecoded is not affected.
+type Colour struct {
+	// Matrix is bt601, bt709 or bt2020.
+	Matrix string `yaml:"matrix,omitempty"`
+	// Range is limited (black 16, white 235; values beyond are clipped) or full (0 and 255).
+	Range string `yaml:"range,omitempty"`
 }
 
-// check fills in what zero means, and says what is wrong with the path before OpenCV, whose word for everything is
-// "cannot open".
-func (c Config) check() (Config, error) {
-	if c.MaxBytes < 0 {
-		return c, fmt.Errorf("%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d", inspection.ErrInvalid, c.MaxBytes, int64(camera.DefaultMaxBytes))
+// Validate names a field with an unknown value.
+func (c Colour) Validate() error {
+	if !slices.Contains([]string{"", "bt601", "bt709", "bt2020"}, c.Matrix) {
+		return fmt.Errorf("%w: matrix is %q: use bt601, bt709 or bt2020", inspection.ErrInvalid, c.Matrix)
 	}
-	if c.MaxBytes == 0 {
-		c.MaxBytes = camera.DefaultMaxBytes
+	if !slices.Contains([]string{"", "limited", "full"}, c.Range) {
+		return fmt.Errorf("%w: range is %q: use limited or full", inspection.ErrInvalid, c.Range)
+	}
+	return nil
+}
+
+// Config says which video file to read.
+type Config struct {
+	// Path is the file: any container and codec that the machine's FFmpeg libraries read.
+	Path string `yaml:"path"`
+	// NoSerial leaves the serial empty; false means the file's name without extension, "-" and the frame's number in
+	// six digits, from 1.
+	NoSerial bool `yaml:"no_serial,omitempty"`
+	// MaxBytes is the largest frame, in bytes of raw pixels (3 x width x height); a file with larger ones is refused. 0
+	// means 64 MiB, what a node takes by default.
+	MaxBytes int64 `yaml:"max_bytes,omitempty"`
+	Colour   `yaml:",inline"`
+}
+
+// Validate names a wrong field and the remedy. It does not look at the file.
+func (c Config) Validate() error {
+	if c.MaxBytes < 0 {
+		return fmt.Errorf("%w: max_bytes is %d: use a positive number, or 0 for 64 MiB", inspection.ErrInvalid, c.MaxBytes)
 	}
 	if c.Path == "" {
-		return c, fmt.Errorf("%w: Path is empty: name the film", inspection.ErrInvalid)
+		return fmt.Errorf("%w: path is empty: name the video file", inspection.ErrInvalid)
 	}
-	switch info, err := os.Stat(c.Path); {
+	if strings.Contains(c.Path, "://") { // not quoted: it may hold a password
+		return fmt.Errorf("%w: path is a URL: name a file; an IP camera is read with --rtsp", inspection.ErrInvalid)
+	}
+	if err := inspection.ValidName("serial", c.name(999_999)); err != nil && !c.NoSerial {
+		return fmt.Errorf("%w from the file's name: rename the file, or set no_serial (--no-serial)", err)
+	}
+	return c.Colour.Validate()
+}
+
+func checkPath(path string) error {
+	switch info, err := os.Stat(path); {
 	case errors.Is(err, fs.ErrNotExist):
-		return c, fmt.Errorf("%w: there is no film %s: check the path (a relative one starts where the program was started)", err, c.Path)
+		return fmt.Errorf("%w: check the path (a relative one starts in the working directory)", err)
 	case err != nil:
-		return c, fmt.Errorf("look at film %s: %w", c.Path, err)
+		return err
 	case !info.Mode().IsRegular():
-		return c, fmt.Errorf("%w: %s is not a regular file: name a film, or stream a folder of pictures as a folder", inspection.ErrInvalid, c.Path)
+		return fmt.Errorf("%w: %s is not a regular file: name a video file; a USB camera is read with --uvc",
+			inspection.ErrInvalid, path)
 	}
-	if !c.NoSerial {
-		if err := inspection.ValidName("serial", c.name(999_999)); err != nil {
-			return c, fmt.Errorf("%w from the film's name: rename the film or set NoSerial", err)
-		}
-	}
-	return c, nil
+	return nil
 }
 
 // name is the n-th frame's, counted from 1.

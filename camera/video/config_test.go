@@ -22,11 +22,11 @@ func TestOpenSaysWhatIsWrong(t *testing.T) {
 		kind   error
 		words  []string
 	}{
-		{Config{}, inspection.ErrInvalid, []string{"Path"}},
-		{Config{Path: "no/film.avi"}, fs.ErrNotExist, []string{"no/film.avi", "check the path"}},
+		{Config{}, inspection.ErrInvalid, []string{"path"}},
+		{Config{Path: "no/video.avi"}, fs.ErrNotExist, []string{"no/video.avi", "check the path"}},
 		{Config{Path: dir}, inspection.ErrInvalid, []string{dir, "not a regular file"}},
-		{Config{Path: broken}, inspection.ErrInvalid, []string{"serial", "NoSerial"}},
-		{Config{Path: broken, MaxBytes: -1}, inspection.ErrInvalid, []string{"MaxBytes"}},
+		{Config{Path: broken}, inspection.ErrInvalid, []string{"serial", "no_serial"}},
+		{Config{Path: broken, MaxBytes: -1}, inspection.ErrInvalid, []string{"max_bytes"}},
 	} {
 		_, err := Open(c.config)
 		if !errors.Is(err, c.kind) {

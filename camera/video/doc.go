@@ -1,5 +1,5 @@
-// Package video is a camera.Source that takes a film apart into frames of raw pixels: for a recorded line, or a camera
-// that writes films. OpenCV reads the film; a program that was built without it says so when a film is opened.
+// Package video has the sources for video files (Open) and for USB cameras (OpenUVC). The program assay-video does
+// their decoding and capturing; each source starts its own and restarts it. This package needs no cgo.
 //
 // It must not know models, stores, nodes or how a frame is judged.
 package video

@@ -1,4 +1,4 @@
-//go:build gocv_specific_modules && gocv_videoio
+//go:build gocv_specific_modules
 
 package video
 
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/camera/video/videotest"
 )
 
 // element writes one of EBML: an id, the size of what is inside in 8 bytes, and that.
@@ -30,14 +31,14 @@ func element(id uint32, inside ...[]byte) []byte {
 
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// triggered writes a Matroska film as a recorder of a triggered camera does: each frame with its own time, and no
+// triggered writes a Matroska file as a recorder of a triggered camera does: each frame with its own time, and no
 // number of frames. It returns its bytes and where each frame ends.
-func triggered(t *testing.T, times []time.Duration) (film []byte, ends []int) {
+func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 	t.Helper()
-	picture := image.NewRGBA(image.Rect(0, 0, width, height))
-	draw.Draw(picture, picture.Rect, image.NewUniform(color.Gray{Y: 99}), image.Point{}, draw.Src)
+	pixels := image.NewRGBA(image.Rect(0, 0, videotest.Width, videotest.Height))
+	draw.Draw(pixels, pixels.Rect, image.NewUniform(color.Gray{Y: 99}), image.Point{}, draw.Src)
 	var frame bytes.Buffer
-	if err := jpeg.Encode(&frame, picture, nil); err != nil {
+	if err := jpeg.Encode(&frame, pixels, nil); err != nil {
 		t.Fatal(err)
 	}
 	length := float64((times[len(times)-1] + 40*time.Millisecond) / time.Millisecond)
@@ -46,7 +47,7 @@ func triggered(t *testing.T, times []time.Duration) (film []byte, ends []int) {
 		element(0x1549A966, element(0x2AD7B1, number(1e6)), element(0x4489, number(math.Float64bits(length))), element(0x4D80, []byte("t")), element(0x5741, []byte("t"))),
 		element(0x1654AE6B, element(0xAE, element(0xD7, number(1)), element(0x73C5, number(1)), element(0x83, number(1)), element(0x86, []byte("V_MJPEG")),
 			element(0x23E383, number(40e6)), // the rate that the recorder was set to
-			element(0xE0, element(0xB0, number(width)), element(0xBA, number(height))))),
+			element(0xE0, element(0xB0, number(videotest.Width)), element(0xBA, number(videotest.Height))))),
 	}, nil)
 	for _, at := range times {
 		block := append([]byte{0x81, 0, 0, 0x80}, frame.Bytes()...)
@@ -56,8 +57,8 @@ func triggered(t *testing.T, times []time.Duration) (film []byte, ends []int) {
 	return append(head, element(0x18538067, segment)...), ends
 }
 
-// Only a film that lacks something has a gap in the record, however unevenly its camera was triggered.
-func TestAFilmOfATriggeredCameraIsWhole(t *testing.T) {
+// Only a file that lacks something has a gap in the record, however unevenly its camera was triggered.
+func TestAVideoOfATriggeredCameraIsWhole(t *testing.T) {
 	const shots, left = 12, 6
 	for name, at := range map[string]func(i int) int{ // in steps of 40 ms, the stated rate
 		"even":         func(i int) int { return i },
@@ -69,10 +70,10 @@ func TestAFilmOfATriggeredCameraIsWhole(t *testing.T) {
 		for i := range shots {
 			times = append(times, time.Duration(at(i))*40*time.Millisecond)
 		}
-		film, ends := triggered(t, times)
+		file, ends := triggered(t, times)
 		for _, frames := range []int{shots, left} {
-			path := filepath.Join(t.TempDir(), "film.mkv")
-			if err := os.WriteFile(path, film[:ends[frames-1]], 0o644); err != nil {
+			path := filepath.Join(t.TempDir(), "file.mkv")
+			if err := os.WriteFile(path, file[:ends[frames-1]], 0o644); err != nil {
 				t.Fatal(err)
 			}
 			good, bad := count(t, open(t, Config{Path: path}))

@@ -1,4 +1,4 @@
-//go:build gocv_specific_modules && gocv_videoio
+//go:build gocv_specific_modules
 
 package video
 
@@ -8,47 +8,26 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"gocv.io/x/gocv"
-
 	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/camera/video/child"
+	"github.com/assay-vision/assay/camera/video/videotest"
 	"github.com/assay-vision/assay/inspection"
 )
 
+func TestMain(m *testing.M) { videotest.Main(m) }
+
 const (
-	frames = 12
-	width  = 64
-	height = 48
+	frames     = 40
+	codecError = 40 // a wrong block differs by 50 or more
+	x264       = "-c:v libx264 -pix_fmt yuv420p -preset veryfast -qp 12 -g 10 -bf 2 -b_strategy 0"
+	mjpeg      = "-c:v mjpeg -q:v 2"
 )
-
-// shade is the blue, green and red of the n-th frame, from 1.
-func shade(n int) [3]float64 { return [3]float64{float64(20 * n), float64(255 - 20*n), 128} }
-
-// makeFilm writes a film whose n-th frame has shade(n) all over.
-func makeFilm(t *testing.T, path string) {
-	t.Helper()
-	film, err := gocv.VideoWriterFile(path, "MJPG", 25, width, height, true)
-	if err != nil {
-		t.Fatalf("make a film to read: %v", err)
-	}
-	defer func() {
-		if err := film.Close(); err != nil {
-			t.Error(err)
-		}
-	}()
-	for n := 1; n <= frames; n++ {
-		c := shade(n)
-		frame := gocv.NewMatWithSizeFromScalar(gocv.NewScalar(c[0], c[1], c[2], 0), height, width, gocv.MatTypeCV8UC3)
-		err := film.Write(frame)
-		if err := errors.Join(err, frame.Close()); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
 
 func open(t *testing.T, config Config) *Source {
 	t.Helper()
@@ -56,135 +35,165 @@ func open(t *testing.T, config Config) *Source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		for range 2 {
-			if err := s.Close(); err != nil {
-				t.Error(err)
-			}
-		}
-	})
+	t.Cleanup(func() { s.Close() })
 	return s
 }
 
-func TestEveryFrameOfAFilmComesInItsPlace(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "line 3.avi")
-	makeFilm(t, path)
-	s := open(t, Config{Path: path})
-	if got := s.Len(); got != frames {
-		t.Errorf("Len is %d, want %d", got, frames)
+func write(t *testing.T, name string, data []byte) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, data, 0o755); err != nil {
+		t.Fatal(err)
 	}
-	var shots []camera.Shot
+	return path
+}
+
+// readAll fails on an image that differs from its original, or with inPlace, that has another frame's serial.
+func readAll(t *testing.T, s *Source, inPlace bool) (images int, gaps []error) {
+	t.Helper()
 	for {
 		shot, err := s.Next(t.Context())
-		if errors.Is(err, io.EOF) {
-			break
+		switch {
+		case errors.Is(err, io.EOF):
+			return images, gaps
+		case errors.Is(err, camera.ErrShot) && shot.Frame.Image.Data == nil:
+			gaps = append(gaps, err)
+			continue
+		case err != nil || shot.Frame.Image.Validate() != nil || shot.Frame.Image.PixelFormat != inspection.BGR8:
+			t.Fatalf("%+v: %v", shot, err)
 		}
+		images++
+		n, difference := videotest.Identify(shot.Frame.Image.Data.Bytes())
+		if difference > codecError || inPlace && shot.Frame.Serial != fmt.Sprintf("line 3-%06d", n+1) {
+			t.Errorf("%s shows frame %d and differs from it by %d", shot.Frame.Serial, n+1, difference)
+		}
+	}
+}
+
+func TestWholeTruncatedAndDamagedFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	for _, c := range [][2]string{{"avi", mjpeg}, {"mp4", x264 + " -movflags faststart"}, {"mkv", x264}} {
+		t.Run(c[0], func(t *testing.T) {
+			t.Parallel()
+			name := "line 3." + c[0]
+			path := videotest.Encode(t, name, frames, c[1])
+			s := open(t, Config{Path: path})
+			if images, gaps := readAll(t, s, true); images != frames || s.Len() != frames || gaps != nil {
+				t.Errorf("whole: %d images of %d declared, want %d; gaps %v", images, s.Len(), frames, gaps)
+			}
+			data, _ := os.ReadFile(path)
+			images, gaps := readAll(t, open(t, Config{Path: write(t, name, data[:len(data)/2])}), false)
+			if images == 0 || gaps == nil || !strings.Contains(gaps[len(gaps)-1].Error(), "truncated") {
+				t.Errorf("truncated: %d images, gaps %v", images, gaps)
+			}
+			key := videotest.Packets(t, path)[10].Data
+			clear(data[bytes.Index(data, key):][len(key)/2 : len(key)])
+			images, gaps = readAll(t, open(t, Config{Path: write(t, name, data)}), true)
+			if images < frames-12 || gaps == nil || images+len(gaps) != frames {
+				t.Errorf("damaged: %d images, gaps %v", images, gaps)
+			}
+		})
+	}
+}
+
+func TestColoursFollowTheMatrixAndRange(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	const y, u, v = 120, 90, 180
+	var yuv []byte
+	for _, plane := range [][2]int{{y, 1024}, {u, 256}, {v, 256}} {
+		yuv = append(yuv, bytes.Repeat([]byte{byte(plane[0])}, plane[1])...)
+	}
+	for _, c := range []struct {
+		declared string
+		override Colour
+		kr, kb   float64
+		full     bool
+	}{
+		{"", Colour{}, 0.299, 0.114, false},
+		{"-colorspace bt709", Colour{}, 0.2126, 0.0722, false},
+		{"-colorspace bt709 -color_range pc", Colour{}, 0.2126, 0.0722, true},
+		{"-colorspace bt709 -color_range pc", Colour{"bt2020", "limited"}, 0.2627, 0.0593, false},
+	} {
+		path := filepath.Join(t.TempDir(), "colour.mp4")
+		options := strings.Fields("-f rawvideo -s 32x32 -i - -c:v libx264 -qp 0 " + c.declared)
+		videotest.FFmpeg(t, yuv, append(options, path)...)
+		shot, err := open(t, Config{Path: path, Colour: c.override}).Next(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		shots = append(shots, shot)
-	}
-	if len(shots) != frames {
-		t.Fatalf("%d frames came, want %d", len(shots), frames)
-	}
-	// Only now: a frame that was handed out must not change with the next.
-	for i, shot := range shots {
-		im := shot.Frame.Image
-		if im.Format != inspection.FormatRaw || im.PixelFormat != inspection.BGR8 || im.Width != width || im.Height != height || im.Stride != 3*width || im.Data.Len() != 3*width*height {
-			t.Fatalf("frame %d is %+v with %d bytes, want raw BGR8 of %d x %d", i+1, im, im.Data.Len(), width, height)
+		luma, gain := (y-16)*255/219.0, 255/224.0
+		if c.full {
+			luma, gain = y, 1
 		}
-		if err := im.Validate(); err != nil {
-			t.Error(err)
-		}
-		if want := fmt.Sprintf("line 3-%06d", i+1); shot.Frame.Serial != want || shot.Name != want {
-			t.Errorf("frame %d has name %q and serial %q, want %q", i+1, shot.Name, shot.Frame.Serial, want)
-		}
-		pixels := im.Data.Bytes()
-		for c, want := range shade(i + 1) {
-			got := float64(pixels[len(pixels)/2+c])
-			if got < want-8 || got > want+8 { // the film is JPEG
-				t.Errorf("frame %d has %v in channel %d, want about %v", i+1, got, c, want)
+		r, b := luma+2*(1-c.kr)*(v-128)*gain, luma+2*(1-c.kb)*(u-128)*gain
+		want := [3]float64{b, (luma - c.kr*r - c.kb*b) / (1 - c.kr - c.kb), r}
+		for i, got := range shot.Frame.Image.Data.Bytes() {
+			if math.Abs(float64(got)-want[i%3]) > 1 {
+				t.Fatalf("%+v: sample %d is %d, want BGR %.1f", c, i, got, want)
 			}
 		}
 	}
-	if _, err := s.Next(t.Context()); !errors.Is(err, io.EOF) {
-		t.Errorf("after the end: %v, want io.EOF again", err)
+}
+
+func TestARotatedVideoStandsAsInAPlayer(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "phone.mp4")
+	plain := videotest.Encode(t, "plain.mp4", 1, "-c:v libx264rgb -qp 0")
+	videotest.FFmpeg(t, nil, "-i", plain, "-c", "copy", "-metadata:s:v", "rotate=90", path)
+	want := videotest.FFmpeg(t, nil, "-i", path, "-f", "rawvideo", "-pix_fmt", "bgr24", "-")
+	shot, err := open(t, Config{Path: path}).Next(t.Context())
+	if im := shot.Frame.Image; err != nil || im.Width != videotest.Height || !bytes.Equal(im.Data.Bytes(), want) {
+		t.Errorf("%d x %d pixels, %v; want those of ffmpeg", im.Width, im.Height, err)
 	}
 }
 
-func TestFilmStopsWhenToldTo(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "film.avi")
-	makeFilm(t, path)
-	s := open(t, Config{Path: path, NoSerial: true})
+func TestAKilledDecoderAndAnEndedContextLoseNoFrame(t *testing.T) {
+	s := open(t, Config{Path: videotest.Encode(t, "line 3.avi", frames, mjpeg)}) // more than the pipe holds
+	if _, err := s.Next(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := s.Next(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("Next with an ended context: %v, want context.Canceled", err)
+		t.Errorf("Next with an ended context: %v", err)
 	}
-	shot, err := s.Next(t.Context())
-	if err != nil || shot.Name != "film-000001" || shot.Frame.Serial != "" {
-		t.Errorf("then %q, serial %q, %v; want film-000001 without serial", shot.Name, shot.Frame.Serial, err)
+	videotest.Signal(t, os.Kill)
+	if images, gaps := readAll(t, s, true); images != frames-1 || gaps != nil || s.crashedAt == 0 {
+		t.Errorf("%d more images, want %d; gaps %v; crash at %d", images, frames-1, gaps, s.crashedAt)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	s.Close()
 	if _, err := s.Next(t.Context()); !errors.Is(err, inspection.ErrClosed) {
-		t.Errorf("Next after Close: %v, want ErrClosed", err)
+		t.Errorf("Next after Close: %v", err)
 	}
 }
 
-// A film that was cut short says how many frames are missing before it ends.
-func TestCutFilmSaysWhatIsMissing(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "film.avi")
-	makeFilm(t, path)
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cut := filepath.Join(dir, "cut.avi")
-	movie := bytes.Index(data, []byte("movi"))
-	if movie < 0 {
-		t.Fatal("the film has no movie chunk")
-	}
-	if err := os.WriteFile(cut, data[:movie+(len(data)-movie)/2], 0o644); err != nil {
-		t.Fatal(err)
-	}
-	s := open(t, Config{Path: cut})
-	good, bad := 0, 0
-	for {
-		_, err := s.Next(t.Context())
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		switch {
-		case err == nil:
-			good++
-		case errors.Is(err, camera.ErrShot) && errors.Is(err, inspection.ErrImage):
-			bad++
-			if want := fmt.Sprintf("%d frames of", good); !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), cut) {
-				t.Errorf("error %q does not say %q and %s", err, want, cut)
-			}
-		default:
-			t.Fatal(err)
-		}
-	}
-	if good == 0 || good >= frames || bad != 1 {
-		t.Errorf("%d frames came and %d errors, want some of %d frames and one error", good, bad, frames)
+func TestADecoderThatAlwaysCrashesEndsTheFileWithAGap(t *testing.T) {
+	var ready bytes.Buffer
+	child.Write(&ready, child.Message{Kind: child.Ready})
+	path := write(t, "ready", ready.Bytes())
+	t.Setenv(child.PathVariable, write(t, "crash", []byte("#!/bin/sh\ncat '"+path+"'; echo boom >&2; exit 3")))
+	if _, gaps := readAll(t, open(t, Config{Path: path}), true); len(gaps) != 1 || !strings.Contains(gaps[0].Error(), "boom") {
+		t.Errorf("gaps %v, want one with the cause", gaps)
 	}
 }
 
-func TestFilmThatCannotBeRead(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "film.avi")
-	if err := os.WriteFile(path, bytes.Repeat([]byte("no film "), 1000), 0o644); err != nil {
-		t.Fatal(err)
+func TestFilesThatCannotBeRead(t *testing.T) {
+	refused := func(config Config, kind error, text string) {
+		t.Helper()
+		if _, err := Open(config); !errors.Is(err, kind) || !strings.Contains(err.Error(), text) {
+			t.Errorf("%v, want %v with %q", err, kind, text)
+		}
 	}
-	if _, err := Open(Config{Path: path}); !errors.Is(err, inspection.ErrImage) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "ffmpeg") {
-		t.Errorf("Open of a file that is no film: %v, want ErrImage with path and remedy", err)
+	refused(Config{Path: write(t, "x.avi", bytes.Repeat([]byte("text "), 1000))}, inspection.ErrImage, "ffmpeg -i")
+	path, size := videotest.Encode(t, "GBK \xb0\xe5.avi", 1, mjpeg), int64(3*videotest.Width*videotest.Height)
+	refused(Config{Path: path, MaxBytes: size - 1}, inspection.ErrImageTooLarge, "160 x 128")
+	shot, err := open(t, Config{Path: path, MaxBytes: size, NoSerial: true}).Next(t.Context())
+	if err != nil || shot.Frame.Serial != "" {
+		t.Errorf("serial %q, %v; want an image without serial", shot.Frame.Serial, err)
 	}
-	makeFilm(t, path)
-	if _, err := Open(Config{Path: path, MaxBytes: 3*width*height - 1}); !errors.Is(err, inspection.ErrImageTooLarge) || !strings.Contains(err.Error(), "64 x 48") {
-		t.Errorf("Open of a film with too large frames: %v, want ErrImageTooLarge", err)
-	}
-	open(t, Config{Path: path, MaxBytes: 3 * width * height})
+	t.Setenv(child.PathVariable, "/no/assay-video")
+	refused(Config{Path: path}, inspection.ErrUnavailable, "make build")
 }

@@ -27,6 +27,7 @@ type SourceFlags struct {
 	noSerial     bool
 	levels       string
 	genicam      genicamFlags
+	videoCamera  videoCameraFlags
 	Labels       camera.Labels
 
 	Camera camera.Live    // that was opened last; nil for other sources
@@ -39,6 +40,7 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 	f.StringVar(&src.Watch, "watch", "", "watch this folder for new images until interrupted")
 	f.StringVar(&src.video, "video", "", "video file whose frames are sent")
 	src.genicam.register(f)
+	src.videoCamera.register(f)
 	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send")
 	f.Float64Var(&src.Rate, "rate", 0, "frames per second (0: as fast as the node answers)")
 	f.IntVar(&src.Loop, "loop", 1, "times to send the images (0: for ever)")
@@ -60,16 +62,22 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 // Open returns the source that the flags and arguments name; exactly one.
 func (f *SourceFlags) Open(args []string, log *slog.Logger) (camera.Source, error) {
 	named := 0
-	for _, is := range []bool{len(args) > 0, f.Watch != "", f.video != "", f.Boards > 0, f.genicam.Device != ""} {
+	for _, is := range []bool{
+		len(args) > 0, f.Watch != "", f.video != "", f.Boards > 0, f.genicam.Device != "",
+		f.videoCamera.rtsp.URL != "", f.videoCamera.uvc.Device != "",
+	} {
 		if is {
 			named++
 		}
 	}
 	if named != 1 {
-		return nil, fmt.Errorf("%w: name one source: a folder of images, image files, --genicam CAMERA, --watch DIR, --video FILE or --boards N", usage.Err)
+		return nil, fmt.Errorf("%w: name one source: a folder of images, image files, --genicam CAMERA, --rtsp URL, --uvc DEVICE, --watch DIR, --video FILE or --boards N", usage.Err)
 	}
 	if f.genicam.used() {
 		return f.openGenICam(log)
+	}
+	if f.videoCamera.used() {
+		return f.openVideoCamera(log)
 	}
 	return f.openStored(args, log)
 }
@@ -123,7 +131,9 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 }
 
 // Live reports whether the source follows a line: it has no end, and the recipe's budget applies.
-func (f *SourceFlags) Live() bool { return f.Watch != "" || f.genicam.Device != "" }
+func (f *SourceFlags) Live() bool {
+	return f.Watch != "" || f.genicam.Device != "" || f.videoCamera.used()
+}
 
 // Unnamed says whether an image may come without a recipe of its own.
 func (f *SourceFlags) Unnamed() bool { return f.Folder == nil || f.Folder.Unnamed() }

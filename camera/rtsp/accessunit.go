@@ -1,0 +1,57 @@
+package rtsp
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/bluenviron/gortsplib/v5/pkg/format/rtph264"
+	"github.com/bluenviron/gortsplib/v5/pkg/format/rtph265"
+	"github.com/pion/rtp"
+)
+
+// accessUnit is one frame of H.264 or H.265.
+type accessUnit struct {
+	data   []byte // in Annex B format
+	slices int
+	begins bool // the first slice is that of the top left corner
+	key    bool // H.265: a random access point
+}
+
+// unpack returns the access unit of packets that have no hole.
+func unpack(packets []*rtp.Packet, h265 bool) (unit accessUnit, err error) {
+	decode, more := (&rtph264.Decoder{PacketizationMode: 1}).Decode, rtph264.ErrMorePacketsNeeded
+	if h265 {
+		decode, more = (&rtph265.Decoder{}).Decode, rtph265.ErrMorePacketsNeeded
+	}
+	for i, p := range packets {
+		// With the marker gortsplib hands out each NAL unit at once: the assembler has found the frame's end.
+		nalus, err := decode(&rtp.Packet{Header: rtp.Header{Marker: true, SequenceNumber: uint16(i)}, Payload: p.Payload})
+		if err != nil && (!errors.Is(err, more) || i == len(packets)-1) {
+			return unit, fmt.Errorf("invalid video packet (%w): lower the bit rate, or try another codec", err)
+		}
+		for _, nalu := range nalus {
+			unit.add(nalu, h265)
+		}
+	}
+	return unit, nil
+}
+
+// add appends a NAL unit. The types are those of table 7-1 of each standard.
+func (u *accessUnit) add(nalu []byte, h265 bool) {
+	if len(nalu) == 0 {
+		return
+	}
+	kind, header := nalu[0]&31, 1
+	slice := kind == 1 || kind == 5
+	if h265 {
+		kind, header = nalu[0]>>1&63, 2
+		slice = kind < 32
+		u.key = u.key || kind >= 16 && kind <= 21
+	}
+	u.data = append(append(u.data, 0, 0, 0, 1), nalu...)
+	if slice && len(nalu) > header {
+		if u.slices++; u.slices == 1 {
+			u.begins = nalu[header]&0x80 != 0 // first_mb_in_slice is 0, or first_slice_segment_in_pic_flag
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package rtsp
+
+import (
+	"time"
+
+	"github.com/pion/rtp"
+)
+
+// Limits of one encoded frame. RTP cannot express a larger JPEG.
+const (
+	maxFrameBytes   = 16 << 20
+	maxFramePackets = 1 << 15
+)
+
+// frame is what arrived of one encoded frame.
+type frame struct {
+	packets []*rtp.Packet
+	size    int
+	stamp
+	lostBefore int  // packets missing before the first one; they may be this frame's
+	afterCut   bool // the frame before lacks its end
+	cut        bool // packets are missing inside or at the end
+}
+
+// stamp says when a frame was taken.
+type stamp struct {
+	pts     int64 // in ticks since the session's first packet
+	due     time.Time
+	settled bool // due can be trusted
+}
+
+// assembler groups packets into frames, and finds holes in their sequence numbers. gortsplib's OnPacketsLost cannot
+// place a hole: it reports several at once, before the packets between them.
+type assembler struct {
+	ignoreMarker bool // the camera marks the end of each slice, so only the timestamp ends a frame
+	started      bool
+	next         uint16
+	open         *frame
+}
+
+// add returns the frames that p ends: none, one or two.
+func (a *assembler) add(p *rtp.Packet, at stamp) (ended []*frame) {
+	lost := 0
+	if a.started {
+		lost = int(p.SequenceNumber - a.next)
+	}
+	a.started, a.next = true, p.SequenceNumber+1
+	if len(p.Payload) == 0 && lost == 0 { // padding
+		return nil
+	}
+	if f := a.open; f != nil && f.pts != at.pts {
+		f.cut = f.cut || lost > 0
+		ended, a.open = append(ended, f), nil
+	}
+	if a.open == nil {
+		a.open = &frame{stamp: at, lostBefore: lost, afterCut: len(ended) > 0 && lost > 0}
+	} else if lost > 0 {
+		a.open.cut = true
+	}
+	f := a.open
+	if f.size += len(p.Payload); f.size > maxFrameBytes || len(f.packets) == maxFramePackets {
+		f.cut = true
+	} else {
+		f.packets = append(f.packets, p)
+	}
+	if p.Marker && !a.ignoreMarker {
+		ended, a.open = append(ended, f), nil
+	}
+	return ended
+}

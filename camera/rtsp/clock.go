@@ -1,0 +1,91 @@
+package rtsp
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+const (
+	ticksPerSecond = 90000 // of every video format of RTP
+	maxDrift       = 500   // the camera's clock may be slower than ours by one part in so many
+	maxLag         = 250 * time.Millisecond
+)
+
+// clock maps RTP timestamps to this machine's monotonic clock. The frame that travelled fastest is taken to have
+// needed no time, so a frame that waited in a buffer keeps its age. The constant part of the delay stays unknown.
+type clock struct {
+	timestamp uint32
+	last      stamp     // of the last packet
+	newest    stamp     // of the highest timestamp
+	arrived   time.Time // of newest
+	punctual  time.Time // when a packet last was less than maxLag late
+}
+
+func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
+	if c.arrived.IsZero() {
+		c.timestamp, c.newest.due, c.arrived = timestamp, now, now
+	}
+	s := stamp{pts: c.last.pts + int64(int32(timestamp-c.timestamp)), settled: c.newest.settled}
+	step := time.Duration(float64(s.pts-c.newest.pts) / ticksPerSecond * float64(time.Second))
+	s.due = c.newest.due.Add(step)
+	if step > 0 {
+		if s.due = s.due.Add(step / maxDrift); s.due.After(now) {
+			s.due = now
+		}
+		// Many servers begin with a burst of old frames from the last key frame on. It ends when time keeps pace.
+		s.settled = s.settled || now.Sub(c.arrived) >= step*3/4
+		c.newest, c.arrived = s, now
+	}
+	if now.Sub(s.due) < maxLag {
+		c.punctual = now
+	}
+	c.timestamp, c.last = timestamp, s
+	return s
+}
+
+const (
+	reorderDepth = 8       // frames by which B-frames may overtake
+	maxSkipped   = 1 << 12 // frames; a longer step is one of the camera's clock
+)
+
+// cadence counts frames of which nothing arrived. RTP numbers packets and not frames, so it compares the steps between
+// timestamps with the usual one.
+type cadence struct {
+	fps     float64 // Config.FPS
+	depth   int     // 0 until a frame comes out of display order
+	window  []int64 // the latest timestamps, sorted
+	steps   []int64 // the latest steps between them
+	lost    int     // packets that may have been whole frames
+	expires int     // frames until lost no longer explains a step
+}
+
+// add notes a frame and the packets missing before it. It returns how many more frames are now known to be missing.
+func (c *cadence) add(pts int64, lost int) (missing int) {
+	at, known := slices.BinarySearch(c.window, pts)
+	if at < len(c.window) && !known {
+		c.depth = reorderDepth
+	}
+	if c.expires--; c.expires < 0 {
+		c.lost = 0
+	}
+	if lost > 0 {
+		c.lost, c.expires = c.lost+lost, 2*c.depth
+	}
+	if known || at == 0 && len(c.window) > 0 {
+		return 0
+	}
+	if c.window = slices.Insert(c.window, at, pts); len(c.window) < c.depth+2 {
+		return 0
+	}
+	step := c.window[1] - c.window[0]
+	c.window = c.window[1:]
+	c.steps = append(c.steps[max(0, len(c.steps)-30):], step)
+	usual, limit := float64(slices.Sorted(slices.Values(c.steps))[(len(c.steps)-1)/2]), c.lost
+	if c.fps > 0 {
+		usual, limit = ticksPerSecond/c.fps, maxSkipped
+	}
+	missing = max(0, min(int(math.Round(float64(step)/usual))-1, limit))
+	c.lost = max(0, c.lost-missing)
+	return missing
+}

@@ -1,0 +1,174 @@
+package rtsp
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"image"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpmjpeg"
+	"github.com/pion/rtp"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// The main header of RFC 2435, by offset.
+const (
+	jpegField  = 0 // 0 unless interlaced; the fragment's offset follows in 3 bytes
+	jpegType   = 4
+	jpegQ      = 5
+	jpegWidth  = 6 // in blocks of 8 pixels
+	jpegHeight = 7
+	jpegHeader = 8
+
+	withRestart = 64 // in the type: a restart header of 4 bytes follows
+	maxRTPSize  = 2040
+)
+
+var (
+	errSize     = errors.New("the size of the MJPEG frames is unclear")
+	errNoTables = errors.New("the camera has not sent its quantization tables: restart its stream, or use H.264")
+	errNotJPEG  = errors.New("the packets are not progressive-scan JPEG as in RFC 2435: set the camera to H.264")
+)
+
+// mjpeg rebuilds JPEG files. It adds to gortsplib's decoder what that lacks of RFC 2435.
+type mjpeg struct {
+	receiver              *receiver
+	configured, described image.Point
+	tables                [127][]byte // table headers by Q - 128; those of Q 255 hold for one frame only
+	noTables              time.Time   // since when frames lack them
+}
+
+func (m *mjpeg) take(f *frame) {
+	atLeast := 0
+	if f.lostBefore > 0 && !f.afterCut && beginsJPEG(f.packets[0].Payload) {
+		atLeast = 1 // the packets belong to neither neighbour
+	}
+	m.receiver.countMissing(f, atLeast)
+	data, err := m.rebuild(f)
+	if errors.Is(err, errNoTables) && m.noTables.IsZero() {
+		m.noTables = f.due
+	}
+	if err != nil {
+		m.receiver.gap(f.stamp, err)
+		return
+	}
+	m.noTables = time.Time{}
+	m.receiver.deliver(f.stamp, inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)})
+}
+
+// check ends a session that has lost the only packet with the tables: the next one gets them again.
+func (m *mjpeg) check(now time.Time) error {
+	if !m.noTables.IsZero() && now.Sub(m.noTables) > m.receiver.config.Timeout {
+		return errNoTables
+	}
+	return nil
+}
+
+func (m *mjpeg) close() {}
+
+func beginsJPEG(p []byte) bool { return len(p) >= jpegHeader && p[1]|p[2]|p[3] == 0 }
+
+func (m *mjpeg) rebuild(f *frame) ([]byte, error) {
+	first := f.packets[0].Payload
+	if !beginsJPEG(first) {
+		return nil, errPacketLoss
+	}
+	// A new decoder for each frame: one that outlives a hole joins the top of one part to the bottom of the next.
+	var decoder rtpmjpeg.Decoder
+	var data []byte
+	for i, p := range f.packets {
+		plain, err := m.simplify(p.Payload) // even a cut frame may carry the tables
+		switch {
+		case err != nil:
+			return nil, err
+		case f.cut || i > 0 && beginsJPEG(plain):
+			return nil, errPacketLoss
+		}
+		data, err = decoder.Decode(&rtp.Packet{Header: p.Header, Payload: plain})
+		if err != nil && !errors.Is(err, rtpmjpeg.ErrMorePacketsNeeded) {
+			return nil, fmt.Errorf("invalid MJPEG packet (%w): set the camera to H.264", err)
+		}
+	}
+	if data == nil {
+		return nil, errPacketLoss
+	}
+	size, err := m.size(first)
+	if err != nil {
+		return nil, err
+	}
+	sof := 4 + int(binary.BigEndian.Uint16(data[4:])) // behind SOI and DQT
+	binary.BigEndian.PutUint16(data[sof+5:], uint16(size.Y))
+	binary.BigEndian.PutUint16(data[sof+7:], uint16(size.X))
+	if first[jpegType]&withRestart != 0 {
+		data = slices.Insert(data, sof, 0xFF, 0xDD, 0, 4, first[jpegHeader], first[jpegHeader+1]) // DRI
+	}
+	return data, nil
+}
+
+// simplify returns a packet's payload without restart header, and with the tables that were sent earlier.
+func (m *mjpeg) simplify(p []byte) ([]byte, error) {
+	if len(p) < jpegHeader || p[jpegField] != 0 || p[jpegType]&^withRestart > 1 {
+		return nil, errNotJPEG
+	}
+	if p[jpegType]&withRestart != 0 {
+		if len(p) < jpegHeader+4 {
+			return nil, errNotJPEG
+		}
+		p = slices.Concat(p[:jpegHeader], p[jpegHeader+4:])
+		p[jpegType] -= withRestart
+	}
+	q, rest := p[jpegQ], p[jpegHeader:]
+	if !beginsJPEG(p) || q < 128 || q == 255 || len(rest) < 4 {
+		return p, nil
+	}
+	switch length := int(binary.BigEndian.Uint16(rest[2:])); {
+	case 4+length > len(rest):
+		return nil, errNotJPEG
+	case length > 0:
+		m.tables[q-128] = bytes.Clone(rest[:4+length])
+		return p, nil
+	case m.tables[q-128] == nil:
+		return nil, errNoTables
+	}
+	return slices.Concat(p[:jpegHeader], m.tables[q-128], rest[4:]), nil
+}
+
+// size returns a frame's true size. Above 2040 pixels GStreamer sends 0, and ffmpeg the size modulo 2048.
+func (m *mjpeg) size(header []byte) (image.Point, error) {
+	sent := image.Pt(8*int(header[jpegWidth]), 8*int(header[jpegHeight]))
+	known := cmp.Or(m.configured, m.described)
+	fits := func(sent, known int) bool {
+		return known > 0 && (sent == 0 || sent == (known+7)/8*8%2048 || sent == known/8*8%2048)
+	}
+	switch {
+	case fits(sent.X, known.X) && fits(sent.Y, known.Y):
+		return known, nil
+	case m.configured.X == 0 && max(known.X, known.Y) <= maxRTPSize && min(sent.X, sent.Y) > 0:
+		return sent, nil
+	}
+	return sent, fmt.Errorf("%w: its packets say %d x %d: set width and height to the camera's resolution",
+		errSize, sent.X, sent.Y)
+}
+
+var sizeAttribute = regexp.MustCompile(`(?m)^a=(?:x-dimensions: *|framesize:\d+ )(\d+)[,-] *(\d+)`)
+
+// describedSize returns the size that a session description states, else zero.
+func describedSize(sdp []byte) image.Point {
+	m := sizeAttribute.FindStringSubmatch(string(sdp))
+	if m == nil {
+		return image.Point{}
+	}
+	width, errWidth := strconv.ParseUint(m[1], 10, 16)
+	height, errHeight := strconv.ParseUint(m[2], 10, 16)
+	if errWidth != nil || errHeight != nil {
+		return image.Point{}
+	}
+	return image.Pt(int(width), int(height))
+}

@@ -1,0 +1,149 @@
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// PathVariable is the environment variable that overrides where assay-video is looked for.
+const PathVariable = "ASSAY_VIDEO_PROGRAM"
+
+// startTimeout is generous: loading the libraries from a cold disk on a busy machine is slow, not broken.
+const startTimeout = 2 * time.Minute
+
+// ErrStopped means that the child crashed or was killed.
+var ErrStopped = errors.New("assay-video stopped")
+
+// Process is a running assay-video. One goroutine may send while another receives; any may close.
+type Process struct {
+	// Frames is the number of frames that a file declares, 0 if unknown.
+	Frames int
+
+	cmd      *exec.Cmd
+	in       io.WriteCloser
+	stderr   head
+	messages chan Message // closed when the child has ended
+	err      error        // why it ended; set before messages is closed
+	closing  sync.Once
+}
+
+// find looks at PathVariable, else beside the running program, else on PATH.
+func find() (string, error) {
+	places := []string{"assay-video"}
+	if path := os.Getenv(PathVariable); path != "" {
+		places = []string{path}
+	} else if self, err := os.Executable(); err == nil {
+		places = slices.Insert(places, 0, filepath.Join(filepath.Dir(self), "assay-video"))
+	}
+	for _, place := range places {
+		if path, err := exec.LookPath(place); err == nil {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("%w: there is no program %s: copy bin/assay-video (Linux only, from `make build`) there, "+
+		"or set %s", inspection.ErrUnavailable, places[0], PathVariable)
+}
+
+// Start starts the child and waits until it is ready; ctx covers only that. The error wraps inspection.ErrUnavailable
+// if the program is missing or does not run.
+func Start(ctx context.Context, request Request) (*Process, error) {
+	path, err := find()
+	if err != nil {
+		return nil, err
+	}
+	p := &Process{cmd: exec.Command(path, Protocol), messages: make(chan Message)}
+	// The child parses outside bytes in C, and needs none of our keys.
+	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ASSAY") })
+	p.cmd.Stderr, p.cmd.WaitDelay = &p.stderr, time.Second
+	if p.in, err = p.cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	out, err := p.cmd.StdoutPipe()
+	if err == nil {
+		err = p.cmd.Start()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: start assay-video: %w", inspection.ErrUnavailable, err)
+	}
+	go p.read(out, request.MaxBytes)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	p.Send(Message{Kind: Begin, Request: &request})
+	ready, err := p.Receive(ctx)
+	if errors.Is(err, ErrStopped) {
+		err = fmt.Errorf("%w: %w", inspection.ErrUnavailable, err)
+	}
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+	p.Frames = ready.Count
+	return p, nil
+}
+
+func (p *Process) read(out io.Reader, maxBytes int64) {
+	defer close(p.messages)
+	err := inspection.Guard(func() error {
+		for {
+			m, err := Read(out, maxBytes)
+			if err != nil {
+				return err
+			}
+			p.messages <- m
+		}
+	})
+	_ = p.cmd.Process.Kill() // it may have ended already
+	_ = p.cmd.Wait()         // ProcessState has the result
+	why, _, _ := strings.Cut(string(p.stderr), "\n")
+	if why == "" {
+		why = err.Error() // not wrapped: io.EOF would end a source
+	}
+	p.err = fmt.Errorf("%w (%s): %s", ErrStopped, p.cmd.ProcessState, why)
+}
+
+// Send writes a message and waits while the child is busy. If that fails the child has ended, and Receive says why.
+func (p *Process) Send(m Message) { _ = Write(p.in, m) }
+
+// Receive returns the next message, and a Failed one as an error. If ctx ends first, no message is lost.
+func (p *Process) Receive(ctx context.Context) (Message, error) {
+	select {
+	case <-ctx.Done():
+		return Message{}, ctx.Err()
+	case m, ok := <-p.messages:
+		switch {
+		case !ok:
+			return m, p.err
+		case m.Kind == Failed:
+			return m, m.Err()
+		}
+		return m, nil
+	}
+}
+
+// Close kills the child and waits for it. It may be called twice.
+func (p *Process) Close() {
+	p.closing.Do(func() {
+		_ = p.cmd.Process.Kill() // it may have ended already
+		for range p.messages {
+		}
+	})
+}
+
+// head keeps the beginning of what is written: the first line of a crash names its cause.
+type head []byte
+
+func (h *head) Write(b []byte) (int, error) {
+	*h = append(*h, b[:min(len(b), 512-len(*h))]...)
+	return len(b), nil
+}

@@ -1,0 +1,53 @@
+//go:build gocv_specific_modules && linux
+
+package main
+
+/*
+#cgo pkg-config: libavcodec libavformat libavutil libswscale
+#include <string.h>
+#include <libavformat/avformat.h>
+
+enum { CONCEALED = 1, NO_REFERENCE = 2, BAD_CONTAINER = 4 };
+
+// No lock: the libraries run on the calling thread only.
+static int symptoms;
+
+static void on_log(void *from, int level, const char *format, va_list args) {
+	if (strstr(format, "concealing")) symptoms |= CONCEALED;
+	if (strstr(format, "Frame num gap") || strstr(format, "Could not find ref")) symptoms |= NO_REFERENCE;
+	if (from && *(const AVClass **)from == avformat_get_class() &&
+		(level <= AV_LOG_ERROR || strstr(format, "Packet corrupt"))) symptoms |= BAD_CONTAINER;
+}
+
+static void watch_log(void) { av_log_set_callback(on_log); }
+static int take_symptoms(void) { int s = symptoms; symptoms = 0; return s; }
+*/
+import "C"
+
+import "errors"
+
+// symptoms are signs of damage that FFmpeg gives in its log only. The tests of camera/video and camera/rtsp fail if a
+// new version words them differently.
+type symptoms struct {
+	concealed    bool // the decoder has invented blocks
+	noReference  bool // the decoder has invented a reference frame
+	badContainer bool // the demuxer has skipped data
+}
+
+func watchLog() { C.watch_log() }
+
+// takeSymptoms returns what was logged since the last call.
+func takeSymptoms() symptoms {
+	s := C.take_symptoms()
+	return symptoms{s&C.CONCEALED != 0, s&C.NO_REFERENCE != 0, s&C.BAD_CONTAINER != 0}
+}
+
+// avError turns a negative result of FFmpeg into an error.
+func avError(code C.int) error {
+	if code >= 0 {
+		return nil
+	}
+	var text [128]C.char
+	C.av_strerror(code, &text[0], C.size_t(len(text)))
+	return errors.New(C.GoString(&text[0]))
+}

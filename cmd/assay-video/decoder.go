@@ -1,0 +1,206 @@
+//go:build gocv_specific_modules && linux
+
+package main
+
+// #include <libavcodec/avcodec.h>
+import "C"
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"unsafe"
+
+	"github.com/assay-vision/assay/camera/video/child"
+)
+
+const (
+	noPTS   = math.MinInt64 // AV_NOPTS_VALUE
+	maxHeld = 32            // no decoder holds back more frames
+)
+
+var (
+	errNoReference = errors.New("the frame depends on one that is missing: " +
+		"a shorter key frame interval makes such gaps shorter")
+	errDamaged = errors.New("the decoder found damaged video data: check the camera or the recording")
+)
+
+// decoder answers each packet once, with a whole image or as lost. Its C memory lives as long as the process.
+type decoder struct {
+	codec     *C.AVCodecContext
+	frame     *C.AVFrame
+	converter converter
+	numbers   frameNumbers
+	live      bool    // report lost frames as early as possible
+	pending   []entry // fed and not answered, in decoding order
+	fed       bool    // the codec has taken a packet since the last reset
+	recovered bool    // it has given an image since then
+}
+
+type entry struct{ id, pts int64 }
+
+// newDecoder opens a codec. parameters is nil for a live stream.
+func newDecoder(r child.Request, id C.enum_AVCodecID, parameters *C.AVCodecParameters) (*decoder, error) {
+	codec := C.avcodec_find_decoder(id)
+	if codec == nil {
+		return nil, fmt.Errorf("this machine's libavcodec cannot decode %s", C.GoString(C.avcodec_get_name(id)))
+	}
+	d := &decoder{
+		codec: C.avcodec_alloc_context3(codec), frame: C.av_frame_alloc(), live: parameters == nil,
+		converter: converter{request: r},
+	}
+	if parameters != nil {
+		if err := avError(C.avcodec_parameters_to_context(d.codec, parameters)); err != nil {
+			return nil, err
+		}
+	}
+	d.codec.thread_count = 1 // frame threads add latency, and report damage after its consequences
+	d.codec.max_pixels = 1 << 28
+	if d.isH264() {
+		d.numbers.configure(unsafe.Slice((*byte)(d.codec.extradata), d.codec.extradata_size))
+	} else {
+		d.codec.err_recognition = C.AV_EF_EXPLODE | C.AV_EF_CRCCHECK
+	}
+	return d, avError(C.avcodec_open2(d.codec, codec, nil))
+}
+
+// isH264 tells the one decoder that withholds images until they are whole again. It must see every packet, because a
+// stream with intra refresh has no key frame. The others paint missing references grey, so they wait for one.
+func (d *decoder) isH264() bool { return d.codec.codec_id == C.AV_CODEC_ID_H264 }
+
+// decodeStream decodes the packets of an IP camera.
+func decodeStream(r child.Request) error {
+	watchLog()
+	var id C.enum_AVCodecID = C.AV_CODEC_ID_H264
+	if r.Task == child.DecodeH265 {
+		id = C.AV_CODEC_ID_HEVC
+	}
+	d, err := newDecoder(r, id, nil)
+	if err != nil {
+		return err
+	}
+	send(child.Message{Kind: child.Ready})
+	for packet := C.av_packet_alloc(); ; C.av_packet_unref(packet) {
+		m := receive()
+		if err := avError(C.av_new_packet(packet, C.int(len(m.Data)))); err != nil {
+			return err
+		}
+		copy(unsafe.Slice((*byte)(packet.data), len(m.Data)), m.Data)
+		packet.pts = C.int64_t(m.PTS)
+		if m.Key {
+			packet.flags = C.AV_PKT_FLAG_KEY
+		}
+		if m.Hole {
+			d.drain()
+		}
+		d.decode(m.ID, packet)
+	}
+}
+
+func (d *decoder) decode(id int64, packet *C.AVPacket) {
+	if d.isH264() && d.numbers.skips(unsafe.Slice((*byte)(packet.data), packet.size)) {
+		d.drain()
+	}
+	if packet.flags&C.AV_PKT_FLAG_DISCARD == 0 { // else an edit list hides the frame
+		d.pending = append(d.pending, entry{id, int64(packet.pts)})
+	}
+	switch {
+	case packet.flags&C.AV_PKT_FLAG_CORRUPT != 0 || packet.size == 0:
+		d.reset(errDamaged)
+	case !d.fed && !d.isH264() && packet.flags&C.AV_PKT_FLAG_KEY == 0:
+		d.reset(errNoReference)
+	default:
+		d.feed(id, packet)
+	}
+	for len(d.pending) > d.mayHold() {
+		oldest := d.pending[0]
+		d.lose(errNoReference, func(e entry) bool { return e == oldest })
+	}
+}
+
+func (d *decoder) feed(id int64, packet *C.AVPacket) {
+	packet.pts, packet.dts = C.int64_t(id), noPTS // the codec hands pts on to the frame
+	takeSymptoms()
+	err := avError(C.avcodec_send_packet(d.codec, packet))
+	switch seen := takeSymptoms(); {
+	case seen.noReference && (d.fed || !d.isH264()), err != nil && !d.fed && d.isH264():
+		d.reset(errNoReference)
+	case err != nil, seen.concealed:
+		d.reset(errDamaged)
+	default:
+		d.fed = true
+		d.collect()
+	}
+}
+
+// mayHold is the number of unanswered frames that may still come out.
+func (d *decoder) mayHold() int {
+	if d.live && d.codec.has_b_frames == 0 {
+		return 0
+	}
+	return maxHeld
+}
+
+// collect sends the images that the codec has ready.
+func (d *decoder) collect() {
+	for {
+		switch code := C.avcodec_receive_frame(d.codec, d.frame); {
+		case code == -C.EAGAIN, code == C.AVERROR_EOF:
+			return
+		case code < 0, d.frame.decode_error_flags != 0, d.frame.flags&C.AV_FRAME_FLAG_CORRUPT != 0:
+			d.reset(errDamaged)
+			return
+		}
+		d.emit()
+	}
+}
+
+func (d *decoder) emit() {
+	this := entry{int64(d.frame.pts), noPTS}
+	if i := slices.IndexFunc(d.pending, func(e entry) bool { return e.id == this.id }); i >= 0 {
+		this = d.pending[i]
+		d.pending = slices.Delete(d.pending, i, i+1)
+	}
+	// Images come in display order, so the codec has skipped what should have come before.
+	d.lose(errNoReference, func(e entry) bool {
+		switch {
+		case d.codec.has_b_frames == 0:
+			return e.id < this.id
+		case e.pts != noPTS && this.pts != noPTS:
+			return e.pts < this.pts
+		}
+		return !d.recovered && e.id < this.id
+	})
+	d.recovered = true
+	m := d.converter.convert(d.frame)
+	m.ID = this.id
+	send(m)
+}
+
+// lose answers the pending frames that match as lost.
+func (d *decoder) lose(why error, match func(entry) bool) {
+	d.pending = slices.DeleteFunc(d.pending, func(e entry) bool {
+		if !match(e) {
+			return false
+		}
+		send(child.Message{Kind: child.Lost, ID: e.id, Text: why.Error()})
+		return true
+	})
+}
+
+// drain sends the images that wait for their turn, which were decoded from whole data, and resets the codec.
+func (d *decoder) drain() {
+	if d.recovered || !d.live {
+		C.avcodec_send_packet(d.codec, nil)
+		d.collect()
+	}
+	d.reset(errNoReference)
+}
+
+// reset forgets all reference frames, so that nothing is predicted from a damaged or outdated one.
+func (d *decoder) reset(why error) {
+	C.avcodec_flush_buffers(d.codec)
+	d.fed, d.recovered = false, false
+	d.lose(why, func(entry) bool { return true })
+}

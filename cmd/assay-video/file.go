@@ -1,0 +1,133 @@
+//go:build gocv_specific_modules && linux
+
+package main
+
+/*
+#include <libavformat/avformat.h>
+#include <libavutil/display.h>
+
+static int open_file(AVFormatContext **file, const char *url) {
+	AVDictionary *options = NULL;
+	av_dict_set(&options, "protocol_whitelist", "file", 0); // a playlist must not reach the network
+	int code = avformat_open_input(file, url, NULL, &options);
+	av_dict_free(&options);
+	return code < 0 ? code : avformat_find_stream_info(*file, NULL);
+}
+
+// Degrees counterclockwise.
+static double rotation(AVStream *s) {
+#if LIBAVFORMAT_VERSION_MAJOR >= 61
+	const AVPacketSideData *side = av_packet_side_data_get(s->codecpar->coded_side_data,
+		s->codecpar->nb_coded_side_data, AV_PKT_DATA_DISPLAYMATRIX);
+	const uint8_t *matrix = side ? side->data : NULL;
+#else
+	const uint8_t *matrix = av_stream_get_side_data(s, AV_PKT_DATA_DISPLAYMATRIX, NULL);
+#endif
+	return matrix ? av_display_rotation_get((const int32_t *)matrix) : 0;
+}
+*/
+import "C"
+
+import (
+	"fmt"
+	"math"
+	"unsafe"
+
+	"github.com/assay-vision/assay/camera/video/child"
+)
+
+// file is an open video file, and how far it has been read.
+type file struct {
+	format  *C.AVFormatContext
+	streams []*C.AVStream
+	video   *C.AVStream
+	packets int64   // of video
+	end     float64 // seconds, of the latest packet of any stream
+	damaged bool
+}
+
+func readFile(r child.Request) error {
+	watchLog()
+	f, err := openFile(string(r.Path))
+	var d *decoder
+	if err == nil {
+		d, err = newDecoder(r, f.video.codecpar.codec_id, f.video.codecpar)
+	}
+	if err != nil {
+		return fmt.Errorf("the file cannot be opened (%w): copy it again, or convert it with "+
+			"ffmpeg -i FILE -c:v mjpeg -q:v 2 OUT.avi", err)
+	}
+	if err := checkSize(int(f.video.codecpar.width), int(f.video.codecpar.height), r.MaxBytes); err != nil {
+		return err
+	}
+	d.converter.turns = int(math.Round(-float64(C.rotation(f.video))/90)) & 3
+	send(child.Message{Kind: child.Ready, Count: int(math.Round(f.duration() * f.rate()))})
+	for packet := C.av_packet_alloc(); ; C.av_packet_unref(packet) {
+		code := C.av_read_frame(f.format, packet)
+		if skipped := takeSymptoms().badContainer; skipped || code < 0 {
+			f.damaged = f.damaged || skipped || code != C.AVERROR_EOF
+			d.drain()
+		}
+		if code < 0 {
+			send(child.Message{Kind: child.End, Text: f.lacks()})
+			return nil
+		}
+		f.advance(packet)
+		if packet.stream_index == f.video.index {
+			f.packets++
+			d.decode(f.packets, packet)
+		}
+	}
+}
+
+func openFile(path string) (*file, error) {
+	var format *C.AVFormatContext
+	if err := avError(C.open_file(&format, C.CString("file:"+path))); err != nil {
+		return nil, err
+	}
+	index := C.av_find_best_stream(format, C.AVMEDIA_TYPE_VIDEO, -1, -1, nil, 0)
+	if err := avError(index); err != nil {
+		return nil, err
+	}
+	// A copy: FFmpeg moves the array when a stream appears later.
+	streams := append([]*C.AVStream(nil), unsafe.Slice(format.streams, format.nb_streams)...)
+	return &file{format: format, streams: streams, video: streams[index]}, nil
+}
+
+func (f *file) advance(p *C.AVPacket) {
+	if at := max(p.pts, p.dts); at != noPTS && int(p.stream_index) < len(f.streams) {
+		f.end = max(f.end, float64(at+p.duration)*ratio(f.streams[p.stream_index].time_base))
+	}
+}
+
+func ratio(r C.AVRational) float64 {
+	if r.den == 0 {
+		return 0
+	}
+	return float64(r.num) / float64(r.den)
+}
+
+// rate is the nominal number of frames a second, 0 if unknown.
+func (f *file) rate() float64 { return ratio(C.av_guess_frame_rate(f.format, f.video, nil)) }
+
+// duration is what the header declares, in seconds; 0 if unknown.
+func (f *file) duration() float64 {
+	switch {
+	case C.GoString(f.format.iformat.name) == "avi": // FFmpeg shortens the duration of a truncated file to fit
+		return float64(f.video.nb_frames) * ratio(f.video.time_base)
+	case f.format.duration <= 0, f.format.duration_estimation_method == C.AVFMT_DURATION_FROM_BITRATE:
+		return 0
+	}
+	return float64(f.format.duration) / C.AV_TIME_BASE
+}
+
+// lacks says what is missing of a file that was read to its end, and "" if nothing is. Time decides, not a number of
+// frames: Matroska declares none, and a triggered camera has no rate.
+func (f *file) lacks() string {
+	short := f.packets != int64(f.video.nb_frames) && f.rate() > 0 && f.end+0.75/f.rate() < f.duration()
+	if !short && !f.damaged {
+		return ""
+	}
+	return fmt.Sprintf("the file is truncated or damaged: it declares %.2f s, and %d frames of %.2f s were found: "+
+		"copy it again", f.duration(), f.packets, f.end)
+}

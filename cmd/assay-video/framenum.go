@@ -1,0 +1,75 @@
+//go:build gocv_specific_modules && linux
+
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/bits"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+)
+
+// frameNumbers finds the missing H.264 reference frame that libavcodec overlooks: the one after a non-reference frame.
+// Those two share a frame_num (H.264, 7.4.3), and libavcodec takes the next number for no gap.
+type frameNumbers struct {
+	lengthPrefixed bool // NAL units as in MP4, not Annex B
+	width          int  // of frame_num in bits; 0 if unknown
+	last           uint64
+	mustRepeat     bool // the last frame was no reference
+}
+
+// configure reads a container's parameter sets.
+func (f *frameNumbers) configure(extra []byte) {
+	if f.lengthPrefixed = len(extra) > 8 && extra[0] == 1; !f.lengthPrefixed {
+		f.skips(extra)
+	} else if size := int(binary.BigEndian.Uint16(extra[6:])); 8+size <= len(extra) {
+		f.readSPS(extra[8 : 8+size])
+	}
+}
+
+func (f *frameNumbers) readSPS(nalu []byte) {
+	var sps h264.SPS
+	if f.width = 0; sps.Unmarshal(nalu) == nil && !sps.SeparateColourPlaneFlag && sps.Log2MaxFrameNumMinus4 <= 12 {
+		f.width = int(sps.Log2MaxFrameNumMinus4) + 4
+	}
+}
+
+// skips says whether a reference frame is missing before this access unit.
+func (f *frameNumbers) skips(data []byte) bool {
+	for len(data) > 4 {
+		var nalu []byte
+		if f.lengthPrefixed {
+			end := min(4+int64(binary.BigEndian.Uint32(data)), int64(len(data)))
+			nalu, data = data[4:end], data[end:]
+		} else {
+			nalu, data, _ = bytes.Cut(data, []byte{0, 0, 1})
+		}
+		if len(nalu) < 2 {
+			continue
+		}
+		switch kind := h264.NALUType(nalu[0] & 31); kind {
+		case h264.NALUTypeSPS:
+			f.readSPS(nalu)
+		case h264.NALUTypeIDR, h264.NALUTypeNonIDR:
+			number, ok := f.number(nalu)
+			skips := ok && f.mustRepeat && number != f.last && kind != h264.NALUTypeIDR
+			f.last, f.mustRepeat = number, ok && nalu[0]>>5 == 0
+			return skips
+		default:
+		}
+	}
+	return false
+}
+
+// number reads frame_num, which follows first_mb_in_slice, slice_type and pic_parameter_set_id.
+func (f *frameNumbers) number(slice []byte) (uint64, bool) {
+	header, at := h264.EmulationPreventionRemove(slice[1:min(len(slice), 24)]), 0
+	for range 3 {
+		if _, err := bits.ReadGolombUnsigned(header, &at); err != nil || f.width == 0 {
+			return 0, false
+		}
+	}
+	number, err := bits.ReadBits(header, &at, f.width)
+	return number, err == nil
+}

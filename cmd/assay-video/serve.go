@@ -1,0 +1,83 @@
+//go:build gocv_specific_modules && linux
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/assay-vision/assay/camera/video/child"
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// serve does the parent's request and returns the exit status.
+func serve() int {
+	// These reach a whole process group. The parent decides when we stop, and its end closes our pipes.
+	signal.Ignore(unix.SIGINT, unix.SIGHUP)
+	_, _ = unix.FcntlInt(os.Stdout.Fd(), unix.F_SETPIPE_SZ, 1<<20) // fewer context switches, where permitted
+	if err := run(receive().Request); err != nil {
+		send(failure(child.Failed, err))
+		return 1
+	}
+	return 0
+}
+
+func run(r *child.Request) error {
+	if r == nil {
+		return errors.New("the first message is no request")
+	}
+	switch r.Task {
+	case child.ReadFile:
+		return readFile(*r)
+	case child.Capture:
+		go receive() // ends the process with its parent, also while the camera is silent
+		return capture(*r)
+	case child.DecodeH264, child.DecodeH265:
+		return decodeStream(*r)
+	case child.Check:
+		return check()
+	}
+	return fmt.Errorf("unknown task %q", r.Task)
+}
+
+// receive and send end the process when the parent has gone.
+func receive() child.Message {
+	m, err := child.Read(os.Stdin, 1<<30)
+	exitOn(err)
+	return m
+}
+
+func send(m child.Message) { exitOn(child.Write(os.Stdout, m)) }
+
+func exitOn(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "pipe to assay:", err)
+		os.Exit(1)
+	}
+}
+
+func failure(kind child.Kind, err error) child.Message {
+	return child.Message{Kind: kind, Text: err.Error(), TooLarge: errors.Is(err, inspection.ErrImageTooLarge)}
+}
+
+// check decodes one image with the node's own decoder.
+func check() error {
+	worker, err := imaging.NewWorker(imaging.DefaultLimits())
+	if err != nil {
+		return err
+	}
+	defer worker.Close()
+	pixels := imaging.NewPicture()
+	defer pixels.Close()
+	send(child.Message{Kind: child.Ready})
+	if err := worker.Decode(receive().Image(), imaging.BGR, pixels); err != nil {
+		return err
+	}
+	send(child.Message{Kind: child.End})
+	return nil
+}

@@ -1,0 +1,251 @@
+//go:build gocv_specific_modules && linux
+
+package main
+
+/*
+#include <errno.h>
+#include <sys/ioctl.h>
+#include <linux/videodev2.h>
+#include <libavutil/frame.h>
+
+static int control(int fd, unsigned long request, void *argument) {
+	int code;
+	do code = ioctl(fd, request, argument); while (code < 0 && errno == EINTR);
+	return code < 0 ? errno : 0;
+}
+
+static unsigned encoding(struct v4l2_pix_format p) {
+	return p.ycbcr_enc ? p.ycbcr_enc : V4L2_MAP_YCBCR_ENC_DEFAULT(p.colorspace);
+}
+
+static unsigned quantization(struct v4l2_pix_format p) {
+	return p.quantization ? p.quantization : V4L2_MAP_QUANTIZATION_DEFAULT(0, p.colorspace, encoding(p));
+}
+*/
+import "C"
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/assay-vision/assay/camera/video/child"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	captureBuffers = 8
+	maxSkipped     = 1 << 16 // a larger step of the sequence number is a restart of the counter
+	usbRemedy      = "use a USB port of its own and a short cable, or lower the frame rate"
+)
+
+// device is a V4L2 capture device. OpenCV's capture hides a buffer's sequence number, length and error flag, which are
+// the only signs of a lost or partly stale frame.
+type device struct {
+	fd        int
+	format    C.struct_v4l2_pix_format
+	buffers   [][]byte
+	frame     *C.AVFrame // describes a YUYV buffer
+	converter converter
+}
+
+func ioctl[T any](fd int, request C.ulong, argument *T) error {
+	if code := C.control(C.int(fd), request, unsafe.Pointer(argument)); code != 0 {
+		return unix.Errno(code)
+	}
+	return nil
+}
+
+func capture(r child.Request) error {
+	watchLog()
+	d, err := openDevice(r)
+	if err != nil {
+		return explain(err)
+	}
+	send(child.Message{Kind: child.Ready})
+	var next C.__u32
+	for first := true; ; first = false {
+		b := newBuffer(0)
+		if err := ioctl(d.fd, C.VIDIOC_DQBUF, &b); err != nil {
+			return explain(err)
+		}
+		if skipped := b.sequence - next; !first && skipped < maxSkipped {
+			for range skipped {
+				send(child.Message{Kind: child.Lost, Missing: true, Text: "the driver dropped the frame: " + usbRemedy})
+			}
+		}
+		next = b.sequence + 1
+		// Many cameras begin with a partial frame, or with one left over from their last use.
+		if !first {
+			m := d.message(b)
+			m.Captured = captureTime(b)
+			send(m)
+		}
+		if err := ioctl(d.fd, C.VIDIOC_QBUF, &b); err != nil {
+			return explain(err)
+		}
+	}
+}
+
+func explain(err error) error {
+	errno, _ := errors.AsType[unix.Errno](err)
+	switch errno {
+	case 0:
+		return err
+	case unix.ENOENT, unix.ENODEV, unix.ENXIO:
+		return errors.New("the device is not connected: plug it in; `assay cameras` lists the devices")
+	case unix.EACCES, unix.EPERM:
+		return errors.New("this user may not open the device: run `sudo usermod -aG video $USER` and log in again")
+	case unix.EBUSY:
+		return errors.New("another program uses the device: close it; `fuser -v DEVICE` names it")
+	case unix.ENOTTY, unix.EINVAL, unix.EISDIR:
+		return errors.New("this is not a V4L2 capture device: take one that `assay cameras` lists")
+	default:
+		return fmt.Errorf("capture failed (%w): %s", err, usbRemedy)
+	}
+}
+
+func newBuffer(index C.__u32) C.struct_v4l2_buffer {
+	return C.struct_v4l2_buffer{index: index, _type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE, memory: C.V4L2_MEMORY_MMAP}
+}
+
+func openDevice(r child.Request) (*device, error) {
+	fd, err := unix.Open(string(r.Path), unix.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	d := &device{fd: fd, converter: converter{request: r, rgb: true}}
+	if err := d.setFormat(r); err != nil {
+		return nil, err
+	}
+	if err := d.setRate(r.FPS); err != nil {
+		return nil, err
+	}
+	d.describeFrame()
+	return d, d.start()
+}
+
+// setFormat always writes the format, because a device keeps that of its last user. A driver silently takes the
+// nearest one that it has, so the result is compared.
+func (d *device) setFormat(r child.Request) error {
+	codes := map[string][]C.__u32{
+		"": {C.V4L2_PIX_FMT_MJPEG, C.V4L2_PIX_FMT_YUYV}, "mjpeg": {C.V4L2_PIX_FMT_MJPEG}, "yuyv": {C.V4L2_PIX_FMT_YUYV},
+	}
+	width, height := C.__u32(r.Width), C.__u32(r.Height)
+	if width == 0 {
+		width, height = 16384, 16384 // the nearest size is the largest
+	}
+	for _, code := range codes[r.Format] {
+		f := C.struct_v4l2_format{_type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE}
+		p := (*C.struct_v4l2_pix_format)(unsafe.Pointer(&f.fmt))
+		p.width, p.height, p.pixelformat = width, height, code
+		p.field, p.priv = C.V4L2_FIELD_NONE, C.V4L2_PIX_FMT_PRIV_MAGIC
+		if err := ioctl(d.fd, C.VIDIOC_S_FMT, &f); err != nil {
+			return err
+		}
+		if d.format = *p; p.pixelformat == code && (r.Width == 0 || p.width == width && p.height == height) {
+			return nil
+		}
+	}
+	return fmt.Errorf("the camera lacks that format or size and offers %s %d x %d: "+
+		"choose an MJPG or YUYV mode of `v4l2-ctl --list-formats-ext`",
+		binary.LittleEndian.AppendUint32(nil, uint32(d.format.pixelformat)), d.format.width, d.format.height)
+}
+
+func (d *device) setRate(fps float64) error {
+	if fps == 0 {
+		return nil
+	}
+	parameters := C.struct_v4l2_streamparm{_type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE}
+	period := &(*C.struct_v4l2_captureparm)(unsafe.Pointer(&parameters.parm)).timeperframe
+	period.numerator, period.denominator = 1000, C.__u32(math.Round(1000*fps))
+	if ioctl(d.fd, C.VIDIOC_S_PARM, &parameters) != nil || period.numerator == 0 {
+		return errors.New("the camera's frame rate cannot be set: leave out fps")
+	}
+	if got := float64(period.denominator) / float64(period.numerator); math.Abs(got-fps) > fps/100 {
+		return fmt.Errorf("the camera offers %.4g frames/s at this size, not %.4g: set fps to that", got, fps)
+	}
+	return nil
+}
+
+func (d *device) describeFrame() {
+	f := C.av_frame_alloc()
+	f.format, f.width, f.height = C.AV_PIX_FMT_YUYV422, C.int(d.format.width), C.int(d.format.height)
+	f.linesize[0] = max(C.int(d.format.bytesperline), 2*f.width)
+	switch C.encoding(d.format) {
+	case C.V4L2_YCBCR_ENC_709, C.V4L2_YCBCR_ENC_XV709:
+		f.colorspace = C.AVCOL_SPC_BT709
+	case C.V4L2_YCBCR_ENC_BT2020:
+		f.colorspace = C.AVCOL_SPC_BT2020_NCL
+	case C.V4L2_YCBCR_ENC_SMPTE240M:
+		f.colorspace = C.AVCOL_SPC_SMPTE240M
+	}
+	if C.quantization(d.format) == C.V4L2_QUANTIZATION_FULL_RANGE {
+		f.color_range = C.AVCOL_RANGE_JPEG
+	}
+	// libswscale may read past the last row, which a mapped buffer does not allow.
+	f.data[0] = (*C.uint8_t)(C.av_mallocz(C.size_t(f.linesize[0])*C.size_t(f.height) + 256))
+	d.frame = f
+}
+
+func (d *device) start() error {
+	request := C.struct_v4l2_requestbuffers{
+		count: captureBuffers, _type: C.V4L2_BUF_TYPE_VIDEO_CAPTURE, memory: C.V4L2_MEMORY_MMAP,
+	}
+	if err := ioctl(d.fd, C.VIDIOC_REQBUFS, &request); err != nil {
+		return err
+	}
+	for i := range request.count {
+		b := newBuffer(i)
+		if err := ioctl(d.fd, C.VIDIOC_QUERYBUF, &b); err != nil {
+			return err
+		}
+		offset := int64(binary.NativeEndian.Uint32(b.m[:]))
+		memory, err := unix.Mmap(d.fd, offset, int(b.length), unix.PROT_READ, unix.MAP_SHARED)
+		if err != nil {
+			return err
+		}
+		d.buffers = append(d.buffers, memory)
+		if err := ioctl(d.fd, C.VIDIOC_QBUF, &b); err != nil {
+			return err
+		}
+	}
+	return ioctl(d.fd, C.VIDIOC_STREAMON, &request._type)
+}
+
+// message returns the buffer's Image, or Lost: what the camera did not fill still shows an earlier part.
+func (d *device) message(b C.struct_v4l2_buffer) child.Message {
+	data := d.buffers[b.index][:b.bytesused]
+	yuyv, size := d.format.pixelformat == C.V4L2_PIX_FMT_YUYV, int(d.frame.linesize[0])*int(d.frame.height)
+	switch {
+	case b.flags&C.V4L2_BUF_FLAG_ERROR != 0, yuyv && len(data) < size, !yuyv && !jpegEnds(data):
+		return child.Message{Kind: child.Lost, Text: "the frame arrived incomplete: " + usbRemedy}
+	case yuyv:
+		copy(unsafe.Slice((*byte)(d.frame.data[0]), size), data)
+		return d.converter.convert(d.frame)
+	}
+	return child.Message{Kind: child.Image, Format: inspection.FormatJPEG, Data: data}
+}
+
+// jpegEnds says whether data begins as a JPEG and has an end marker. Cameras pad behind it; the node checks the rest.
+func jpegEnds(data []byte) bool {
+	return bytes.HasPrefix(data, []byte{0xFF, 0xD8}) && bytes.LastIndex(data, []byte{0xFF, 0xD9}) > 0
+}
+
+// captureTime includes the time that the buffer has waited in the driver.
+func captureTime(b C.struct_v4l2_buffer) time.Time {
+	now := time.Now()
+	stamp := time.Duration(b.timestamp.tv_sec)*time.Second + time.Duration(b.timestamp.tv_usec)*time.Microsecond
+	var uptime unix.Timespec
+	if stamp == 0 || b.flags&C.V4L2_BUF_FLAG_TIMESTAMP_MASK != C.V4L2_BUF_FLAG_TIMESTAMP_MONOTONIC ||
+		unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
+		return now
+	}
+	return now.Add(stamp - time.Duration(uptime.Nano()))
+}
