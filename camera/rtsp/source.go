@@ -65,7 +65,8 @@ func (s *Source) session(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
-	defer context.AfterFunc(ctx, client.Close)()
+	stop := context.AfterFunc(ctx, client.Close)
+	defer stop()
 	offer, response, err := client.Describe(target)
 	if err != nil {
 		return s.explain(err)
@@ -89,7 +90,7 @@ func (s *Source) session(ctx context.Context) error {
 	}
 	s.refused = 0
 	group, running := errgroup.WithContext(ctx)
-	defer context.AfterFunc(running, client.Close)()
+	context.AfterFunc(running, client.Close) // Wait ends running at the latest
 	group.Go(func() error { return s.explain(client.Wait()) })
 	group.Go(func() error { return inspection.Guard(func() error { return r.watch(running) }) })
 	return group.Wait()
@@ -128,7 +129,7 @@ func chooseTrack(offer *description.Session) (*description.Media, format.Format,
 			case *format.MJPEG, *format.H264, *format.H265:
 				return media, codec, nil
 			}
-			others = append(others, codec.Codec())
+			others = append(others, codec.RTPMap())
 		}
 	}
 	return nil, nil, fmt.Errorf("the stream offers only %q: set the camera to MJPEG, H.264 or H.265", others)

@@ -20,7 +20,8 @@ func CheckImage(ctx context.Context, im inspection.Image) error {
 		return err
 	}
 	defer decoder.Close()
-	defer context.AfterFunc(ctx, decoder.Close)()
+	stop := context.AfterFunc(ctx, decoder.Close)
+	defer stop()
 	decoder.Send(child.Message{
 		Kind: child.Image, Format: im.Format, Width: im.Width, Height: im.Height, Data: im.Data.Bytes(),
 	})
