@@ -23,7 +23,7 @@ type damaged struct {
 	reason inspection.Reason
 }
 
-// damagedFrames are pictures of good boards: whoever judged what is left of one, or the picture before it, would say
+// damagedFrames are images of good boards: whoever judged what is left of one, or the image before it, would say
 // PASS.
 func damagedFrames(h *testNode) []damaged {
 	var all []damaged
@@ -39,7 +39,7 @@ func damagedFrames(h *testNode) []damaged {
 	}
 	clean := bytesOf(png)
 	pixels := bytes.Index(clean, []byte("IDAT")) + 4
-	for i := range 40 { // within the chunk's CRC: the picture may differ in one pixel, and nobody could tell
+	for i := range 40 { // within the chunk's CRC: the image may differ in one pixel, and nobody could tell
 		data := bytes.Clone(clean)
 		at := pixels + i*(len(clean)-pixels-16)/40
 		data[at] ^= 1 << (i % 8)

@@ -47,7 +47,7 @@ func TestAnotherImageUnderTheSameKeyIsAConflict(t *testing.T) {
 	if a := c.deliver(good, 1, 1); a.Verdict != inspection.Pass {
 		t.Fatalf("the good board is %v, want PASS", a.Verdict)
 	}
-	for range 2 { // told again, recorded once
+	for range 2 { // reported again, recorded once
 		a := c.deliver(withBytes(good, append(bytesOf(good), 0)), 1, 2)
 		if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict || !a.Recorded {
 			t.Errorf("another picture: %v, %q, recorded %v; want a recorded UNDETERMINED, FRAME_CONFLICT", a.Verdict, a.Effect.Reason, a.Recorded)

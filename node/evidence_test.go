@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/node"
 )
 
-// The area filter keeps the spot's edges sharp: each pixel of the input is the mean of 4x4 pixels of the picture.
+// The area filter keeps the spot's edges sharp: each pixel of the input is the mean of 4x4 pixels of the image.
 const evidenceInput = "inputs: [{name: x, layout: NCHW, width: 32, height: 16, color: gray, resize: stretch, interpolation: area, scale: 0.00392156862745098}]\nbatch_sizes: [1, 2]\n"
 
 // evidenceNode is a node whose recipe judges by the tiny graph of a task.
@@ -36,10 +36,10 @@ func evidenceNode(t *testing.T, task, output string, changes ...func(*node.Confi
 	return h
 }
 
-// spot is where the pictures that are not good are bright.
+// spot is where the images that are not good are bright.
 var spot = inspection.Box{X1: 32, Y1: 16, X2: 80, Y2: 48}
 
-// dark is a picture of 128x64 px, with a bright spot or without.
+// dark is an image of 128x64 px, with a bright spot or without.
 func dark(t *testing.T, withSpot bool) inspection.Frame {
 	t.Helper()
 	img := image.NewGray(image.Rect(0, 0, 128, 64))
@@ -120,7 +120,7 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 }
 
 // checkHeatmap checks that a result has its heatmap, over gRPC and over HTTP, and that answers and lists have all of it
-// but the picture; or that there is none.
+// but the image; or that there is none.
 func (h *testNode) checkHeatmap(want bool, answered inspection.Judgement, r inspection.Result) {
 	h.t.Helper()
 	listed := h.list(inspection.Query{})

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 )
 
-// A camera that was frozen before its node was started again lets no part pass by the picture of an earlier one.
+// A camera that was frozen before its node was started again lets no part pass by the image of an earlier one.
 func TestAFrozenCameraIsKnownAfterARestart(t *testing.T) {
 	h := prepare(t, nil)
 	h.WriteRecipe("boards.yaml", nodetest.BoardRecipe(boards)+"image: {refuse_repeated: true}\n")

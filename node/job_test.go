@@ -129,7 +129,7 @@ func checkRecorded(t *testing.T, h *testNode, all []told) {
 	}
 }
 
-// checkFilters compares every filter with the same question asked of what the camera was told.
+// checkFilters compares every filter with the same question asked of what the camera received.
 func checkFilters(t *testing.T, h *testNode, all []told) {
 	one := all[3].outcome
 	received := h.get(one.Answer.ID).Received

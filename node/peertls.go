@@ -53,7 +53,8 @@ func (p peerCredentials) ClientHandshake(ctx context.Context, authority string, 
 		return nil, nil, err
 	}
 	tlsInfo, _ := info.(credentials.TLSInfo)
-	stop := context.AfterFunc(p.manager.Valid(tlsInfo.State), func() { _ = raw.Close() }) //nolint:contextcheck // it outlives the handshake
+	//nolint:contextcheck // it outlives the handshake
+	stop := context.AfterFunc(p.manager.Valid(tlsInfo.State), func() { _ = raw.Close() })
 	return peerConn{conn, stop}, info, nil
 }
 

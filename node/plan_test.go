@@ -73,7 +73,7 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	}
 }
 
-// A graph whose answers are wrong on this machine, as int8 without VNNI was: another one judges, and everybody is told,
+// A graph whose answers are wrong on this machine, as int8 without VNNI was: another one judges, and that is reported,
 // after a restart too.
 func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
 	files := shippedFiles(t, "int8 takes pictures for twice as bright")

@@ -10,8 +10,8 @@ import (
 )
 
 // The one thread that is slowed down must be the monitor, which runs Go's sysmon alone: a worker whose timers are late
-// would be late with answers. It is told by what it does. Its age says nothing: OpenBLAS starts threads before Go's
-// runtime.
+// would be late with answers. It is identified by what it does. Its age says nothing: OpenBLAS starts threads before
+// Go's runtime.
 func TestTheMonitorIsFound(t *testing.T) {
 	if _, err := os.ReadFile("/proc/self/syscall"); err != nil {
 		t.Skipf("the kernel does not say what a thread waits for: %v", err)

@@ -25,7 +25,7 @@ func (h *testNode) ask(path string, into pb.Message) {
 	}
 }
 
-// say posts words on a result.
+// say posts dispositions on a result.
 func (h *testNode) say(id string, words ...string) *assayv1.Result {
 	h.t.Helper()
 	body := `{"operator": "Li Wei", "words": [` + strings.Join(words, ", ") + `]}`

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/node/nodetest"
 )
 
-// A disk that is down to images.min_free is said, by status and log: images are given up, frames are judged all the
+// A disk that is down to images.min_free is reported by status and log: images are discarded, frames are judged all the
 // same.
 func TestADiskDownToMinFreeIsReported(t *testing.T) {
 	h := open(t, func(c *node.Config) { c.Images.MinFree = 1 << 60 })

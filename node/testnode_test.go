@@ -296,7 +296,7 @@ func (c *raw) close() {
 
 func bytesOf(f inspection.Frame) []byte { return f.Image.Data.Bytes() }
 
-// withBytes is the frame with another picture.
+// withBytes is the frame with another image.
 func withBytes(f inspection.Frame, data []byte) inspection.Frame {
 	f.Image.Data = inspection.NewBuffer(nil, data)
 	return f

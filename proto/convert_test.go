@@ -21,7 +21,7 @@ import (
 	"github.com/assay-vision/assay/proto/prototest"
 )
 
-// fill draws a value for every exported field of v, so that a field that is added to a word and forgotten in a
+// fill draws a value for every exported field of v, so that a field that is added to a type and forgotten in a
 // conversion fails these tests.
 func fill(t *rapid.T, v reflect.Value, path string) {
 	switch v.Type() {
@@ -170,7 +170,7 @@ func TestRoundTrips(t *testing.T) {
 	})
 }
 
-// Both sides give the same number to the same word.
+// Both sides give the same number to the same enum value.
 func TestEnumsAgree(t *testing.T) {
 	compare := func(kind string, n int, word, wire func(i int) string) {
 		t.Helper()

@@ -42,7 +42,8 @@ func readBody(w http.ResponseWriter, r *http.Request, m pb.Message, fields strin
 		err = protojson.Unmarshal(body, m)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: the body is not a JSON object with %s: %v", inspection.ErrInvalid, fields, err) //nolint:errorlint // only the message is wanted
+		//nolint:errorlint // only the message is wanted
+		return fmt.Errorf("%w: the body is not a JSON object with %s: %v", inspection.ErrInvalid, fields, err)
 	}
 	id := r.PathValue("id")
 	if id == "" {

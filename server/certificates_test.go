@@ -18,7 +18,7 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// TestCertificateAuthenticatesTheCaller: an admin makes a certificate, its holder may what its role may, and nothing when it is
+// TestCertificateAuthenticatesTheCaller: an admin makes a certificate, its holder has its role's rights until it is
 // revoked.
 func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	g := openGuarded(t)

@@ -114,7 +114,7 @@ func (d *desk) seen() []inspection.Job {
 type catalog struct {
 	mu       sync.Mutex
 	ready    bool
-	template []byte // of pcb; nil: no picture at all
+	template []byte // of pcb; nil: no image at all
 }
 
 func (c *catalog) recipes() []inspection.RecipeStatus {

@@ -16,7 +16,7 @@ func heatmap() *inspection.Heatmap {
 	return &inspection.Heatmap{PNG: []byte("\x89PNG picture"), Area: inspection.Box{X1: -0.5, Y1: 2, X2: 640, Y2: 480}, Low: -3.25, High: 17}
 }
 
-// A heatmap is fetched as a picture, and comes with its masks in the result itself.
+// A heatmap is fetched as an image, and comes with its masks in the result itself.
 func TestHTTPHeatmap(t *testing.T) {
 	d := open(t, nil)
 	d.results.rows = rows(3)
@@ -59,7 +59,7 @@ func TestHTTPHeatmap(t *testing.T) {
 	}
 }
 
-// The camera's answer says that there is a heatmap and leaves its picture in the record, also of the desk's.
+// The camera's answer says that there is a heatmap and leaves its image in the record, also of the desk's.
 func TestAnswersCarryNoImages(t *testing.T) {
 	d := open(t, nil)
 	kept := heatmap()

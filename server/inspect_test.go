@@ -36,8 +36,8 @@ func TestInspectWelcome(t *testing.T) {
 	}
 }
 
-// Two clients under one name are told to the operator, once for each that comes. The same client again is not, nor one
-// that comes after the other left.
+// Two clients under one name are reported to the operator, once for each that comes. The same client again is not, nor
+// one that comes after the other left.
 func TestInspectWarnsOfTwoClientsUnderOneName(t *testing.T) {
 	d := open(t, nil)
 	const warning = "two clients are connected under one camera's name"

@@ -97,7 +97,7 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 }
 
 // TestFramesFollowTheJobOrder: it fills in what camera and frame leave empty, from the next frame on, and a camera that
-// names no recipe is told of the terms.
+// names no recipe is sent the terms.
 func TestFramesFollowTheJobOrder(t *testing.T) {
 	d := open(t, nil)
 	set := func(o inspection.JobOrder) {
@@ -141,7 +141,7 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	if want := []string{"L1//pcb", "L2/W2/pcb", "own/W2/pcb"}; !slices.Equal(got, want) {
 		t.Errorf("got frames of %q, want %q", got, want)
 	}
-	// A camera that names its recipe is told of none.
+	// A camera that names its recipe is sent none.
 	set(inspection.JobOrder{Recipe: "pcb"})
 	other := d.dial(t, "other")
 	if a := other.welcome.GetAssigned(); a != nil {

@@ -213,7 +213,7 @@ func TestPartsAreListed(t *testing.T) {
 	}
 }
 
-// TestChangesOfPartsAreWaitedFor: an answer waits until there is a change, and no longer than it is told; a watch goes
+// TestChangesOfPartsAreWaitedFor: an answer waits until there is a change, and no longer than requested; a watch goes
 // on.
 func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	d := open(t, nil)
@@ -237,7 +237,7 @@ func TestChangesOfPartsAreWaitedFor(t *testing.T) {
 	// The watch waits now; closing the server ends it.
 }
 
-// TestPartsAreWritten: a serial that was read later and a person's word come by HTTP as by gRPC, and from no other
+// TestPartsAreWritten: a serial that was read later and a disposition come by HTTP as by gRPC, and from no other
 // site's page.
 func TestPartsAreWritten(t *testing.T) {
 	d := open(t, nil)

@@ -26,8 +26,9 @@ import (
 	"github.com/assay-vision/assay/server"
 )
 
-// The Python client for camera integrators, by its command line against real servers: every picture gets a verdict in
-// time, every frame and every word of the camera ends up recorded once under its key, also when a node dies.
+// The Python client for camera integrators, by its command line against real servers: every image gets a verdict in
+// time, every frame and every fallback verdict of the camera ends up recorded once under its key, also when a node
+// dies.
 func TestPythonClient(t *testing.T) {
 	limit := func(c *server.Config) { c.MaxFrameBytes, c.Credits = 64<<10, 3 }
 	first, second := open(t, limit), open(t, func(c *server.Config) {
@@ -115,7 +116,7 @@ func TestPythonClientDeadline(t *testing.T) {
 	}
 	d.desk.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		select {
-		case <-told: // the model's answer comes only after the camera told the gate
+		case <-told: // the model's answer comes only after the camera signalled its fallback
 			return answer(job, inspection.Pass, inspection.ReasonNone), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, ctx.Err()
@@ -174,7 +175,7 @@ func (s *scene) judge(_ context.Context, job inspection.Job) (inspection.Answer,
 	return answer(job, inspection.Pass, inspection.ReasonNone), nil
 }
 
-// check looks at what the desks were told, after all.
+// check looks at what the desks received, after all.
 func (s *scene) check(t *testing.T, desks ...*desk) {
 	t.Helper()
 	s.mu.Lock()
@@ -211,7 +212,7 @@ type line struct {
 	MS                   float64
 }
 
-// run runs the client's command line, wants an exit status, and returns its lines by picture.
+// run runs the client's command line, wants an exit status, and returns its lines by image.
 func run(t *testing.T, status int, args ...string) map[string]line {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
@@ -296,8 +297,8 @@ func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
 	}
 }
 
-// The first bytes say what a picture is, whatever its name; arrays of pixels go as they are; the rest is for the node
-// to record. And a verdict is a word, true for PASS alone.
+// The first bytes say what an image is, whatever its name; arrays of pixels go as they are; the rest is for the node
+// to record. And a verdict is a string, true for PASS alone.
 func TestPythonClientTakesImagesAsTheyCome(t *testing.T) {
 	d := open(t, nil)
 	const script = `

@@ -31,7 +31,7 @@ func TestLineCredentialsCannotActOnTheNode(t *testing.T) {
 	}
 }
 
-// The cache may hold pictures of another user's lines.
+// The cache may hold images of another user's lines.
 func TestLoginClearsCachedImages(t *testing.T) {
 	g := openGuarded(t)
 	if err := g.book.AddAccount(t.Context(), "test", access.Principal{Name: "anna", Role: access.Viewer}, "correct horse"); err != nil {

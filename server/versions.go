@@ -231,7 +231,8 @@ func readActivationBody(w http.ResponseWriter, r *http.Request) (activationBody,
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&a); err != nil {
-		return a, fmt.Errorf("%w: the body is not a JSON object with version, by and reason: %v", inspection.ErrInvalid, err) //nolint:errorlint // only the message is wanted
+		//nolint:errorlint // only the message is wanted
+		return a, fmt.Errorf("%w: the body is not a JSON object with version, by and reason: %v", inspection.ErrInvalid, err)
 	}
 	// The read timeout would also cancel the request's context.
 	c := http.NewResponseController(w)

@@ -17,7 +17,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// field is a picture whose colour tells the place: red grows to the right, green downwards.
+// field is an image whose colour tells the place: red grows to the right, green downwards.
 func field(w, h int) *image.RGBA {
 	im := image.NewRGBA(image.Rect(0, 0, w, h))
 	for y := range h {
@@ -167,7 +167,7 @@ func TestAnImageIsDecodedOnceForItsTiles(t *testing.T) {
 	d.seen(t, "/v1/results/"+nobody+"/view")
 }
 
-// Most cameras state no size, and the page must know where on the picture a defect lies.
+// Most cameras state no size, and the page must know where on the image a defect lies.
 func TestTheSizeOfAnImageIsReadFromIt(t *testing.T) {
 	d := open(t, nil)
 	c := d.dial(t, "cam")

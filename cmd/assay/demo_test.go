@@ -120,7 +120,7 @@ func until(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// Whoever asks a node that cannot judge is told the same reason.
+// Every command that calls an unready node reports the same reason.
 func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
 	dir, damaged := t.TempDir(), t.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
@@ -174,7 +174,7 @@ func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
 	}
 }
 
-// What is learned from good pictures alone holds back defective parts, and the whole way there works as it is typed.
+// What is learned from good images alone holds back defective parts, and the whole way there works as it is typed.
 func TestTheDemoTeaches(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "demo")
 	out, errs, status := assay(t, nil, "demo", "--teach", "--stay", "0", "--dir", dir)

@@ -98,7 +98,7 @@ func TestEvalOfEveryTaskThroughANode(t *testing.T) {
 	}
 }
 
-// A folder "good" suggests that a set is for anomalies. A classifier asks which class a picture shows, whatever it is
+// A folder "good" suggests that a set is for anomalies. A classifier asks which class an image shows, whatever it is
 // called.
 func TestEvalReadsAFolderAsTheModelDoes(t *testing.T) {
 	dir := t.TempDir()
@@ -216,7 +216,7 @@ func greyPNG(t *testing.T, width, height int, of func(x, y int) uint8) []byte {
 	return b.Bytes()
 }
 
-// heatSet is a set of one normal and one defective picture, 8x8 px, the defect being the right half, and what a model
+// heatSet is a set of one normal and one defective image, 8x8 px, the defect being the right half, and what a model
 // that sees it is on record with.
 func heatSet(t *testing.T) (eval.Set, *recorded) {
 	t.Helper()

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/cli"
 )
 
-// A result with a heatmap says so, and its first picture is written where --heatmap says.
+// A result with a heatmap says so, and its first image is written where --heatmap says.
 func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	with := func(png string) *assayv1.Judgement {
 		return &assayv1.Judgement{Heatmap: &assayv1.Heatmap{Png: []byte(png), Area: &assayv1.Box{X2: 640, Y2: 480}, Low: -3.25, High: 17}}

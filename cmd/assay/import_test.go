@@ -190,7 +190,7 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 		t.Fatal(err)
 	}
 	large := filepath.Join(dir, "large.onnx")
-	// takes no room
+	// a sparse file
 	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, models.MaxGraph+1)); err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,7 @@ func (r *receiver) of(serial string) []string {
 	return slices.Clone(r.verdicts[serial])
 }
 
-// hearing starts a node that tells a receiver of each part.
+// hearing starts a node that notifies a receiver of each part.
 func hearing(t *testing.T) (*childnode.Node, *receiver) {
 	t.Helper()
 	secret, file := bytes.Repeat([]byte{7}, 32), filepath.Join(t.TempDir(), "secret")
@@ -216,7 +216,7 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 	interlock(http.StatusConflict)
 	until(t, "the MES heard that the part failed", func() bool { return len(heard.of("SN9")) > 0 })
 	word := `{"operator": "Li", "words": [{"id": "7f3a", "kind": "judged_good", "code": "FC-7"}]}`
-	for range 2 { // sent again, it is the same word
+	for range 2 { // sent again, it is the same disposition
 		if status := curl(t, n, "POST", "/v1/parts/"+id+"/dispositions", word, nil); status != http.StatusOK {
 			t.Errorf("the word: got %d, want 200", status)
 		}

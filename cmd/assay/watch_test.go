@@ -92,7 +92,7 @@ func (w *watching) interrupt() int {
 	return w.cmd.ProcessState.ExitCode()
 }
 
-// waitingIn counts the pictures of a folder that are not recorded yet.
+// waitingIn counts the images of a folder that are not recorded yet.
 func waitingIn(t *testing.T, dir string) int {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.jpg"))
@@ -127,7 +127,7 @@ func TestWatchThatIsInterruptedBeforeAnImageSucceeds(t *testing.T) {
 	}
 }
 
-// Whoever interrupts it with pictures on their way, and starts it again, gets one result of each part.
+// An interrupt with images in flight, then a restart, gives one result of each part.
 func TestInterruptedWatchRecordsNoPartTwice(t *testing.T) {
 	n := node(t)
 	const parts = 40

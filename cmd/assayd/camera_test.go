@@ -76,7 +76,7 @@ func (p *parts) Next(ctx context.Context) (camera.Shot, error) {
 
 func (p *parts) Close() error { return nil }
 
-// connect opens a camera's stream to the site and waits until the node has told it the recipe's terms: until then
+// connect opens a camera's stream to the site and waits until the node has sent it the recipe's terms: until then
 // frames have the camera's own budget. It is quick to come back, for the tests' sake.
 func (s *site) connect() *camera.Stream {
 	s.t.Helper()
@@ -84,7 +84,7 @@ func (s *site) connect() *camera.Stream {
 }
 
 // connectAs does so under a camera's name, with options of gRPC such as a credential. Two cameras of one name would
-// send each other's pictures again, which the recipe refuses.
+// send each other's images again, which the recipe refuses.
 func (s *site) connectAs(name string, options []grpc.DialOption) *camera.Stream {
 	s.t.Helper()
 	cfg := camera.DefaultStream()
@@ -140,7 +140,7 @@ func (s *site) send(stream *camera.Stream, src *parts, n int) []*camera.Ticket {
 	return tickets
 }
 
-// settled waits for the last word on every ticket.
+// settled waits for the final outcome of every ticket.
 func (s *site) settled(tickets []*camera.Ticket) []camera.Outcome {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)

@@ -17,14 +17,14 @@ import (
 	"github.com/assay-vision/assay/camera/pythontest"
 )
 
-// pythonCamera is what the scripts below begin with: their arguments are a picture and the nodes' addresses.
+// pythonCamera is what the scripts below begin with: their arguments are an image and the nodes' addresses.
 const pythonCamera = `
 import sys, assay_camera
 picture = open(sys.argv[1], "rb").read()
 camera = assay_camera.connect(*sys.argv[2:], line="line-1", station="aoi", camera="cam-py", recipe="` + recipeName + `", timeout=60)
 `
 
-// picturePath writes the first part's picture.
+// picturePath writes the first part's image.
 func picturePath(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "part.jpg")
@@ -35,7 +35,7 @@ func picturePath(t *testing.T) string {
 }
 
 // A frame whose verdict came too late only has to be recorded. That takes two deliveries at most, and the record says
-// once each what the camera and the node told the line.
+// once each what the camera and the node signalled to the line.
 func TestLateFramesAreRecordedAndForgotten(t *testing.T) {
 	const frames = 10
 	s := newSite(t, "", generous)

@@ -204,7 +204,7 @@ func (r *receiverProcess) read() received {
 	return got
 }
 
-// receiveParts writes down what a node tells of parts, before it says that it has it. It never returns.
+// receiveParts stores each webhook before it acknowledges it. It never returns.
 func receiveParts() {
 	text, err := os.ReadFile(os.Getenv("ASSAY_TEST_SECRET"))
 	if err != nil {
@@ -218,7 +218,8 @@ func receiveParts() {
 	if err != nil {
 		panic(err)
 	}
-	panic(http.ListenAndServe(os.Getenv("ASSAY_TEST_RECEIVER"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { //nolint:gosec // a test's
+	//nolint:gosec // a test's
+	panic(http.ListenAndServe(os.Getenv("ASSAY_TEST_RECEIVER"), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err == nil {
 			err = proto.VerifyWebhook(secrets, r.Header, time.Now(), body)

@@ -34,7 +34,7 @@ func smallDisk(t *testing.T, size string) string {
 	return dir
 }
 
-// filler is a file that takes what room there is.
+// filler is a file that takes all free space.
 type filler struct {
 	t *testing.T
 	f *os.File
@@ -64,7 +64,7 @@ func (f *filler) fill() {
 
 // TestAFullDiskRecordsNothingThatIsNotThere fills the disk under the real program while frames come. What it answers as
 // recorded is in the database; every other frame gets its fallback, and the node says that it is not ready and why.
-// When there is room again the same process records again, and in the end every frame is recorded once.
+// When there is space again the same process records again, and in the end every frame is recorded once.
 func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 	const before, refusals, after = 10, 12, 5
 	disk := smallDisk(t, "64m")
@@ -94,7 +94,7 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 		o := s.verdict(ticket)
 		if o.Recorded {
 			refusedInRow = 0
-			if o.Reason == inspection.ReasonDeadline { // on a busy machine, while there was room
+			if o.Reason == inspection.ReasonDeadline { // on a busy machine, while there was space
 				late++
 			}
 			continue
@@ -131,7 +131,7 @@ func TestAFullDiskRecordsNothingThatIsNotThere(t *testing.T) {
 	if err := os.Remove(full.f.Name()); err != nil {
 		t.Fatal(err)
 	}
-	if err := full.f.Close(); err != nil { // now the room is there
+	if err := full.f.Close(); err != nil { // now the space is free
 		t.Fatal(err)
 	}
 	src.budget = 0

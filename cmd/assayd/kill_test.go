@@ -19,7 +19,7 @@ import (
 
 // TestKilledNodesLoseNothingAndJudgeNothingTwice streams 500 frames to the real program and kills it again and again:
 // at random moments while frames are in flight, and between a commit and its reply, where a node knows something that
-// nobody was told yet. The record then holds every frame once, all that the camera was told, and no PASS that no model
+// not yet answered. The record then holds every frame once, all that the camera received, and no PASS that no model
 // spoke.
 //
 // The kills are spread over the run: a frame that is in flight at two of them in a row would rightly be poison (ADR

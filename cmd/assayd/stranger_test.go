@@ -134,7 +134,7 @@ func TestStranger(t *testing.T) {
 	}
 }
 
-// listsFor asks the node over TLS for results, as whoever has a key.
+// listsFor asks the node over TLS for results, with a key.
 func (s *site) listsFor(key, ca string) codes.Code {
 	s.t.Helper()
 	var address string

@@ -148,7 +148,7 @@ func (n refusing) Inspect(rpc grpc.BidiStreamingServer[assayv1.InspectRequest, a
 		}
 		up.Image.Release()
 		header := up.Msg.GetFrame().GetHeader()
-		// A camera on a busy machine says what it told its gate before the answer came, and waits until that is
+		// A camera on a busy machine says what it signalled before the answer came, and waits until that is
 		// recorded.
 		announced, dropped := up.Msg.GetAnnounced(), up.Msg.GetDropped()
 		resp := &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{

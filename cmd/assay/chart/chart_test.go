@@ -109,7 +109,7 @@ func TestRefuses(t *testing.T) {
 	}
 }
 
-// There are fewer colours than a set may have kinds: who has the colour of another is told by its width.
+// There are fewer colours than a set may have kinds: curves of one colour differ in width.
 func TestCurvesWithOneColourDifferInWidth(t *testing.T) {
 	lines := make([]Line, len(colours())+1)
 	for i := range lines {

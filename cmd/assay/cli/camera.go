@@ -66,7 +66,8 @@ func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*came
 	if tune != nil {
 		tune(&cfg)
 	}
-	s, err := camera.NewStream(cfg, flags.Log(slog.LevelError)) //nolint:contextcheck // a stream lives until it is closed
+	//nolint:contextcheck // a stream lives until it is closed
+	s, err := camera.NewStream(cfg, flags.Log(slog.LevelError))
 	if err != nil {
 		return nil, err
 	}

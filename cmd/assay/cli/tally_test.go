@@ -18,7 +18,7 @@ func judgedAfter(d time.Duration) camera.Outcome {
 	return camera.Outcome{Latency: d, Recorded: true, Answer: &inspection.Answer{Judgement: inspection.Judgement{Source: inspection.SourceModel}}}
 }
 
-// A watch runs for months: its sum takes no more room than that of a day, and is still right.
+// A watch runs for months: its sum takes no more memory than that of a day, and is still right.
 func TestTallyOfALongRunIsBounded(t *testing.T) {
 	const frames, common = 6 * maxSample, 7
 	sum := NewTally()

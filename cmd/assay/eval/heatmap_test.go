@@ -89,7 +89,7 @@ func TestDecodeHeatmapRefuses(t *testing.T) {
 	}
 }
 
-// write puts a picture into a set's folder.
+// write puts an image into a set's folder.
 func write(t *testing.T, file string, data []byte) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil {
@@ -100,7 +100,7 @@ func write(t *testing.T, file string, data []byte) {
 	}
 }
 
-// anomalySet is two normal pictures and one of each of two kinds, 4x2 px, the left half of the defective ones masked.
+// anomalySet is two normal images and one of each of two kinds, 4x2 px, the left half of the defective ones masked.
 func anomalySet(t *testing.T) Set {
 	dir, black := t.TempDir(), make([]byte, 8)
 	for _, f := range []string{"good/1.png", "good/2.png", "cut/1.png", "dent/1.png"} {
