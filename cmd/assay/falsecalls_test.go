@@ -62,7 +62,7 @@ func TestFalseCallsAreWrittenAsTheyCame(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
-	contains(t, out, "1 frames", "teach")
+	contains(t, out, "1 false calls", "teach")
 	files, err := os.ReadDir(good)
 	if err != nil || len(files) != 1 {
 		t.Fatalf("%d files, %v; want 1", len(files), err)
