@@ -28,6 +28,10 @@ demo-teach: build ## Teach a model from 20 good pictures of a product and show i
 	@rm -rf build/demo-teach
 	@bin/assay demo --teach --dir build/demo-teach
 
+.PHONY: fine
+fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade fine` (MODELS=my-models)
+	@scripts/fine.sh "$(or $(MODELS),my-models)"
+
 .PHONY: demo-cluster
 demo-cluster: build ## Three nodes share the work of one camera, and one of them is killed (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres

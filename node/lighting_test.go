@@ -31,13 +31,13 @@ func litCover(t *testing.T, number int, gain ...float64) inspection.Image {
 }
 
 func TestOtherLightThanTaughtIsNamedAndRefusesNothing(t *testing.T) {
-	l, err := teach.Train(t.Context(), node.Default().Teach(), func(yield func(teach.GoodImage, error) bool) {
+	l, err := teach.Train(t.Context(), node.Default().Teach(), teach.Request{Good: func(yield func(teach.GoodImage, error) bool) {
 		for i := range 5 {
 			if !yield(teach.GoodImage{Name: "good", Image: litCover(t, i, 1, 1, 1)}, nil) {
 				return
 			}
 		}
-	}, slog.New(slog.DiscardHandler))
+	}}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,17 +17,17 @@ import (
 	"github.com/assay-vision/assay/models/taught"
 )
 
-// minContrast is the standard deviation of grey values below which a picture shows nothing: a lamp that is off leaves
+// minContrast is the standard deviation of grey values below which an image shows nothing: a lamp that is off leaves
 // the sensor's noise.
 const minContrast = 2
 
-// chooseInputSize finds the input for the pictures' middle proportions, and the sizes that they have. Those of the
+// chooseInputSize finds the input for the images' middle proportions, and the sizes that they have. Those of the
 // version before keep its input.
-func chooseInputSize(ctx context.Context, pictures iter.Seq2[GoodImage, error]) (taught.Size, []inspection.Size, error) {
+func chooseInputSize(ctx context.Context, images iter.Seq2[GoodImage, error], side int) (taught.Size, []inspection.Size, error) {
 	var ratios []float64
 	var before taught.Size
 	count := map[inspection.Size]int{}
-	for p, err := range pictures {
+	for p, err := range images {
 		if ctx.Err() != nil {
 			return before, nil, ctx.Err()
 		}
@@ -51,90 +51,112 @@ func chooseInputSize(ctx context.Context, pictures iter.Seq2[GoodImage, error]) 
 		return before, frames, nil
 	}
 	slices.Sort(ratios)
-	return taught.SizeFor(ratios[len(ratios)/2]), frames, nil
+	return taught.SizeFor(ratios[len(ratios)/2], side), frames, nil
 }
 
-// trainingSet holds good pictures at the size of the input: all that training needs of them.
+// trainingSet holds good images at the size of the input: all that training needs of them.
 type trainingSet struct {
 	names   []string
-	images  []inspection.Image // raw, RGB
-	colours [][3]float64       // means of red, green and blue
-	before  []bool             // which are of the version before
+	images  []*image.NRGBA
+	colours [][3]float64 // means of red, green and blue
+	before  []bool       // which are of the version before
 }
 
-// loadImages brings each picture to the size of the input, and notes those that show nothing new.
-func (m *Model) loadImages(ctx context.Context, pictures iter.Seq2[GoodImage, error]) (trainingSet, error) {
-	var a trainingSet
-	w, err := imaging.NewWorker(imaging.Limits{})
-	if err != nil {
-		return a, err
-	}
-	defer w.Close()
-	whole := imaging.NewPicture()
-	defer whole.Close()
-	first := map[[sha256.Size]byte]string{}
-	for p, err := range pictures {
+// loadImages brings each image to the size of the input, and notes those that show nothing new.
+func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[GoodImage, error]) (trainingSet, error) {
+	var set trainingSet
+	for p, err := range images {
 		if ctx.Err() != nil {
-			return a, ctx.Err()
+			return set, ctx.Err()
 		}
-		var pixels []byte
-		var colour [3]float64
+		var im loadedImage
 		if err == nil {
-			pixels, colour, err = shrink(w, whole, p.Image, m.Size)
+			im, err = l.load(p.Image)
+		}
+		if err == nil {
+			err = l.claim(p.Name, im.seen)
 		}
 		if errors.Is(err, inspection.ErrUnavailable) {
-			return a, err
-		}
-		sum := sha256.Sum256(pixels)
-		if twin, known := first[sum]; known && err == nil {
-			err = fmt.Errorf("the same picture as %s", twin)
+			return set, err
 		}
 		if err != nil {
 			m.Skipped = append(m.Skipped, SkippedImage{p.Name, err})
 			continue
 		}
-		first[sum] = p.Name
-		a.before = append(a.before, p.Before)
-		a.colours = append(a.colours, colour)
-		a.names = append(a.names, p.Name)
-		a.images = append(a.images, inspection.Image{
-			Format: inspection.FormatRaw, PixelFormat: inspection.RGB8, Width: m.Size.Width, Height: m.Size.Height, Stride: 3 * m.Size.Width,
-			Data: inspection.NewBuffer(nil, pixels),
-		})
+		set.before = append(set.before, p.Before)
+		set.colours = append(set.colours, im.colour)
+		set.names = append(set.names, p.Name)
+		set.images = append(set.images, im.seen)
 	}
-	return a, nil
+	return set, nil
 }
 
-// shrink returns a picture's pixels at the size of the input, RGB row by row, as the node makes them for the model,
-// and its mean colour.
-func shrink(w *imaging.Worker, whole *imaging.Picture, im inspection.Image, s taught.Size) (pixels []byte, colour [3]float64, err error) {
-	defer whole.Forget() // it may have borrowed the bytes
-	spec := imaging.Spec{Width: s.Width, Height: s.Height, Colour: imaging.RGB, Sources: []imaging.Source{imaging.FromFrame}, ChannelsLast: true, Uint8: true,
-		Resize: imaging.Stretch, Filter: imaging.Area, Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1}}
-	if err := w.DecodeFor(im, []imaging.Spec{spec}, false, whole); err != nil {
-		return nil, colour, err
-	}
-	facts, err := w.Measure(whole)
+// load reads the images of a request. Defects come first: an image that is given as both must not count as good.
+func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
+	w, err := imaging.NewWorker(imaging.Limits{})
 	if err != nil {
-		return nil, colour, err
+		return trainingSet{}, err
+	}
+	defer w.Close()
+	l := &loader{worker: w, whole: imaging.NewPicture(), size: m.Size, names: map[[sha256.Size]byte]string{}}
+	defer l.whole.Close()
+	if err := m.loadDefects(ctx, l, req.Defects); err != nil {
+		return trainingSet{}, err
+	}
+	return m.loadImages(ctx, l, req.Good)
+}
+
+// loader resizes images as a node does for the model.
+type loader struct {
+	worker *imaging.Worker
+	whole  *imaging.Picture
+	size   taught.Size
+	names  map[[sha256.Size]byte]string // of the claimed images, by their pixels
+}
+
+type loadedImage struct {
+	seen   *image.NRGBA
+	frame  inspection.Size
+	colour [3]float64
+}
+
+func (l *loader) load(im inspection.Image) (loadedImage, error) {
+	defer l.whole.Forget() // it may have borrowed the bytes
+	spec := imaging.Spec{
+		Width: l.size.Width, Height: l.size.Height, Colour: imaging.RGB, Sources: []imaging.Source{imaging.FromFrame},
+		ChannelsLast: true, Uint8: true, Resize: imaging.Stretch, Filter: imaging.Area,
+		Scale: 1, Mean: []float64{0, 0, 0}, Std: []float64{1, 1, 1},
+	}
+	if err := l.worker.DecodeFor(im, []imaging.Spec{spec}, false, l.whole); err != nil {
+		return loadedImage{}, err
+	}
+	facts, err := l.worker.Measure(l.whole)
+	if err != nil {
+		return loadedImage{}, err
 	}
 	if facts.Contrast < minContrast {
-		return nil, colour, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?", inspection.ErrInvalid, facts.Mean)
+		return loadedImage{}, fmt.Errorf("%w: it shows nothing but one even grey of %.0f: was the lamp off?",
+			inspection.ErrInvalid, facts.Mean)
 	}
-	pixels, colour = make([]byte, spec.SampleBytes()), w.MeanColour(whole)
-	_, err = w.Fill(pixels, spec, whole, nil, imaging.Shift{})
-	return pixels, colour, err
+	rgb, seen := make([]byte, spec.SampleBytes()), image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
+	if _, err := l.worker.Fill(rgb, spec, l.whole, nil, imaging.Shift{}); err != nil {
+		return loadedImage{}, err
+	}
+	for k := range spec.Width * spec.Height {
+		copy(seen.Pix[4*k:], rgb[3*k:3*k+3])
+		seen.Pix[4*k+3] = 255
+	}
+	return loadedImage{seen, inspection.Size{Width: facts.Width, Height: facts.Height}, l.worker.MeanColour(l.whole)}, nil
 }
 
-// picture makes number i one that can be written to a file.
-func (a trainingSet) picture(i int) *image.NRGBA {
-	im := a.images[i]
-	out, rgb := image.NewNRGBA(image.Rect(0, 0, im.Width, im.Height)), im.Data.Bytes()
-	for k := range im.Width * im.Height {
-		copy(out.Pix[4*k:], rgb[3*k:3*k+3])
-		out.Pix[4*k+3] = 255
+// claim refuses a second copy of an image.
+func (l *loader) claim(name string, im *image.NRGBA) error {
+	sum := sha256.Sum256(im.Pix)
+	if twin, known := l.names[sum]; known {
+		return fmt.Errorf("the same image as %s", twin)
 	}
-	return out
+	l.names[sum] = name
+	return nil
 }
 
 // skipReasons lists what was given and could not be used.

@@ -1,12 +1,12 @@
 package teach
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"image"
 	"iter"
 	"log/slog"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -18,14 +18,8 @@ import (
 	"github.com/assay-vision/assay/models/taught"
 )
 
-const (
-	// memoryPatches is how many places of all good pictures together a taught model compares with.
-	memoryPatches = 10_000
-	// minImages is how many good pictures training needs.
-	minImages = 3
-	// outlierScore is the score from which a picture is no good one: its distance is twice the threshold.
-	outlierScore = 2. / 3
-)
+// minImages is how many good images training needs.
+const minImages = 3
 
 // Config says how models are run. The zero value takes the defaults.
 type Config struct {
@@ -33,7 +27,7 @@ type Config struct {
 	Limits  imaging.Limits // of the images of a golden set
 }
 
-// GoodImage is a picture of a good part.
+// GoodImage is an image of a good part.
 type GoodImage struct {
 	Name  string
 	Image inspection.Image
@@ -41,20 +35,55 @@ type GoodImage struct {
 	Before bool
 }
 
-// Model is what was learned from good pictures.
+// Request says what to learn. The next version of a model is trained anew, from the images that the last one kept and
+// the new ones.
+type Request struct {
+	Grade taught.Grade // empty: taught.Standard
+	// Backbone is what grade fine needs: the result of FindBackbone, or the model.onnx of any model of that grade.
+	Backbone []byte
+	// Good is ranged over twice. An error beside an image says why it cannot be read.
+	Good    iter.Seq2[GoodImage, error]
+	Defects []DefectImage // grade standard skips them
+	// Side is that of a square with the area of the model's input, px. 0: taught.DefaultSide. GoodImage.Before
+	// overrides it.
+	Side int
+	// RandomBank replaces the coreset by so many random patches. It is the baseline of evaluations. 0: the coreset.
+	RandomBank int
+	// Progress, if not nil, is called after each image's features, and with done == total at the end.
+	Progress func(done, total int)
+}
+
+// validate returns the second backbone, or nil for grade standard.
+func (r Request) validate() (dino *taught.DINO, err error) {
+	switch {
+	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
+		err = fmt.Errorf("%w: an input size of %d px: want %d to %d", inspection.ErrInvalid, r.Side, taught.MinSide, taught.MaxSide)
+	case r.Grade == taught.Fine:
+		if dino, err = taught.ReadDINO(r.Backbone); err != nil {
+			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
+		}
+	case r.Grade != "" && r.Grade != taught.Standard:
+		err = fmt.Errorf("%w: grade %q: want %s or %s", inspection.ErrInvalid, r.Grade, taught.Standard, taught.Fine)
+	}
+	return dino, err
+}
+
+// Model is what was learned from good images.
 type Model struct {
 	Graph     []byte // model.onnx
 	Manifest  []byte // model.yaml
+	Grade     taught.Grade
 	Size      taught.Size
 	Threshold float64           // distance that scores 0.5
-	Frames    []inspection.Size // of the new pictures, the commonest first
+	Frames    []inspection.Size // of the new images, the commonest first
 	Pictures  []ScoredImage     // all that could be seen
+	Defects   []LearnedDefect   // what the linear head learned from
 	Skipped   []SkippedImage    // the others
-	// NearDuplicates is how many of the remembered pictures seem to show the same part as another one.
+	// NearDuplicates is how many of the remembered images seem to show the same part as another one.
 	NearDuplicates int
 }
 
-// ScoredImage is a good picture as the model sees it without having seen it before.
+// ScoredImage is a good image as the model sees it without having seen it before.
 type ScoredImage struct {
 	Name  string
 	Score float64 // 0.5 and more: it would be called
@@ -64,7 +93,7 @@ type ScoredImage struct {
 	// Suspect: it is unlike most others, and is remembered only because a person added it to a version.
 	Suspect bool
 	Seen    *image.NRGBA // at the size of the input
-	heat    []float64    // score of each place, row by row
+	heat    []float64    // score of each patch, row by row
 }
 
 // SkippedImage is one from which there was nothing to learn.
@@ -73,107 +102,82 @@ type SkippedImage struct {
 	Why  error
 }
 
-// HeatAt is the score of the place at a pixel of Seen.
+// HeatAt is the score of the patch at a pixel of Seen.
 func (p ScoredImage) HeatAt(x, y int) float64 {
 	return p.heat[y/taught.Stride*(p.Seen.Rect.Dx()/taught.Stride)+x/taught.Stride]
 }
 
-// Train makes a model of what good pictures have in common: at least 3 of them, of one product and one view. Each is
-// held against the others, and the threshold is set so that nine of ten would pass. Pictures that are far from most
-// others are not remembered, unless some are of the version before: then a person chose the new ones. The pictures are
-// ranged over twice; an error beside one says why it cannot be read. It runs on one thread, and is the same for the
-// same pictures. Errors wrap inspection.ErrInvalid or ErrUnavailable.
-func Train(ctx context.Context, cfg Config, pictures iter.Seq2[GoodImage, error], log *slog.Logger) (*Model, error) {
-	size, frames, err := chooseInputSize(ctx, pictures)
+// Train makes a model from at least 3 good images of one product and view. Each is scored against the others, and the
+// threshold is set so that nine of ten would pass. Images that are far from most others are left out, unless some are
+// of the version before: then a person chose the new ones. Train runs on the calling goroutine and is deterministic.
+// Errors wrap inspection.ErrInvalid or ErrUnavailable, or are the context's.
+func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
+	dino, err := req.validate()
 	if err != nil {
 		return nil, err
 	}
-	m := &Model{Size: size, Frames: frames}
-	set, err := m.loadImages(ctx, pictures)
+	m := &Model{Grade: cmp.Or(req.Grade, taught.Standard)}
+	if m.Size, m.Frames, err = chooseInputSize(ctx, req.Good, cmp.Or(req.Side, taught.DefaultSide)); err != nil {
+		return nil, err
+	}
+	set, err := m.load(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	if n := len(set.names); n < minImages {
-		return nil, fmt.Errorf("%w: %d different good pictures: give at least %d, better 20 or more%s", inspection.ErrInvalid, n, minImages, m.skipReasons())
+		return nil, fmt.Errorf("%w: %d different good images: give at least %d, better 20 or more%s",
+			inspection.ErrInvalid, n, minImages, m.skipReasons())
 	}
 	rt, err := ort.New(ort.Config{Library: cfg.Runtime.Library}, log, prometheus.NewRegistry())
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rt.Close() }()
-	s := trainer{rt: rt, size: size, set: set}
-	if s.patches, s.embeddings, err = s.extractFeatures(ctx); err != nil {
+	t := &trainer{extractor: taught.Extractor{Size: m.Size, DINO: dino}, set: set, defects: m.Defects, randomBank: req.RandomBank}
+	done := 0
+	t.step = func() {
+		if done++; req.Progress != nil {
+			req.Progress(done, len(set.images)+len(m.Defects)+1)
+		}
+	}
+	if err := t.extract(ctx, rt); err != nil {
 		return nil, err
 	}
-	return m, m.fit(ctx, s)
+	if err := m.fit(ctx, t); err != nil {
+		return nil, err
+	}
+	t.step()
+	return m, nil
 }
 
-// screen finds the pictures to leave out, and holds each picture against the rest. Where a person adds to a version,
-// none is left out, and outliers are only reported.
-func (s trainer) screen(ctx context.Context) (heats [][]float64, odd, outliers []bool, err error) {
-	odd = make([]bool, len(s.set.names))
-	heats, robust, err := s.compare(ctx, odd)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	outliers = taught.Outliers(robust, s.embeddings)
-	if slices.Contains(s.set.before, true) {
-		return heats, odd, outliers, nil
-	}
-	threshold := taught.Threshold(distancesOf(heats, outliers))
-	for i, heat := range heats {
-		odd[i] = outliers[i] || taught.ScoreOf(taught.Distance(heat), threshold) > outlierScore
-	}
-	if n := len(distancesOf(heats, odd)); n < minImages {
-		return nil, nil, nil, fmt.Errorf("%w: only %d of the pictures are alike: give at least %d of one product and view",
-			inspection.ErrInvalid, n, minImages)
-	}
-	if slices.Contains(odd, true) {
-		heats, _, err = s.compare(ctx, odd)
-	}
-	return heats, odd, outliers, err
-}
-
-// fit sets the threshold, and makes the graph of all pictures that are not odd.
-func (m *Model) fit(ctx context.Context, s trainer) error {
-	heats, odd, outliers, err := s.screen(ctx)
+// fit makes graph and manifest from all images that are not odd.
+func (m *Model) fit(ctx context.Context, t *trainer) error {
+	odd, outliers, err := t.screen(ctx)
 	if err != nil {
 		return err
 	}
-	m.Threshold = taught.Threshold(distancesOf(heats, odd))
-	memory := s.memory(odd)
-	if m.Graph, err = taught.Graph(m.Size, memory, m.Threshold); err != nil {
+	good := unmarked(odd)
+	scorer, maps, err := t.fit(ctx, good)
+	if err != nil {
 		return err
 	}
+	m.Threshold = scorer.Threshold
 	var lighting models.Lighting
-	var learned []*image.NRGBA
-	for i, heat := range heats {
-		p := ScoredImage{Name: s.set.names[i], Score: taught.ScoreOf(taught.Distance(heat), m.Threshold), Odd: odd[i], Seen: s.set.picture(i)}
-		for _, d := range heat {
+	for i, seen := range t.set.images {
+		p := ScoredImage{Name: t.set.names[i], Score: taught.ScoreOf(taught.Distance(maps[i]), m.Threshold), Odd: odd[i], Seen: seen}
+		for _, d := range maps[i] {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
 		}
 		if !p.Odd {
-			p.Suspect = outliers[i] && !s.set.before[i]
-			lighting.Include(s.set.colours[i])
-			learned = append(learned, p.Seen)
+			p.Suspect = outliers[i] && !t.set.before[i]
+			lighting.Include(t.set.colours[i])
 		}
 		m.Pictures = append(m.Pictures, p)
 	}
-	m.NearDuplicates = taught.NearDuplicates(learned)
-	m.Manifest = taught.Manifest(m.Size, memory.Pictures, taught.MapOutput)
-	m.Manifest = taught.WithLighting(m.Manifest, lighting.Brightness, lighting.RedToBlue)
-	return nil
-}
-
-// distancesOf is the distance of each picture that is not odd.
-func distancesOf(heats [][]float64, odd []bool) []float64 {
-	var out []float64
-	for i, heat := range heats {
-		if !odd[i] {
-			out = append(out, taught.Distance(heat))
-		}
-	}
-	return out
+	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
+	m.Manifest = taught.WithLighting(t.extractor.Manifest(len(good), len(m.Defects)), lighting.Brightness, lighting.RedToBlue)
+	m.Graph, err = t.extractor.Graph(scorer)
+	return err
 }
 
 // CheckRecipe says why the recipe in a file would not judge such frames by the taught model of this name, or is nil.
@@ -191,7 +195,7 @@ func (m *Model) CheckRecipe(file, model string) error {
 	want, limited := r.SizeOf("")
 	for _, frame := range m.Frames {
 		if limited && want != (inspection.Size{}) && frame != want {
-			return fmt.Errorf("%w: it takes frames of %s alone, and a good picture has %s: correct image.size", inspection.ErrInvalid, want, frame)
+			return fmt.Errorf("%w: it takes frames of %s alone, and a good image has %s: correct image.size", inspection.ErrInvalid, want, frame)
 		}
 	}
 	return nil

@@ -10,19 +10,14 @@ import (
 	"image/png"
 	"iter"
 	"log/slog"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/assay-vision/assay/camera/synthetic/parts"
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models/taught"
 )
 
 func cover(t *testing.T, number int, d parts.Defect) GoodImage {
@@ -64,67 +59,11 @@ func readable(pictures []GoodImage) iter.Seq2[GoodImage, error] {
 
 func train(t *testing.T, pictures []GoodImage) *Model {
 	t.Helper()
-	m, err := Train(t.Context(), Config{}, readable(pictures), slog.New(slog.DiscardHandler))
+	m, err := Train(t.Context(), Config{}, Request{Good: readable(pictures)}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return m
-}
-
-// The threshold is found by one graph and used by another: both must mean the same by a distance.
-func TestATaughtGraphScoresAsItWasTaught(t *testing.T) {
-	good := covers(t, 5)
-	m := train(t, good)
-	if !bytes.Equal(m.Graph, train(t, good).Graph) {
-		t.Error("the same pictures gave another graph")
-	}
-	rt, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = rt.Close() }()
-	s := trainer{rt: rt, size: m.Size}
-	if s.set, err = m.loadImages(t.Context(), readable(good)); err != nil {
-		t.Fatal(err)
-	}
-	if s.patches, s.embeddings, err = s.extractFeatures(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	memory := s.memory(make([]bool, len(good)))
-	if s.set, err = m.loadImages(t.Context(), readable([]GoodImage{cover(t, 100, parts.Good), cover(t, 101, parts.MissingBolt)})); err != nil {
-		t.Fatal(err)
-	}
-	compare, err := taught.Compare(s.size, memory)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var want, got [][]float64
-	err = s.run(t.Context(), compare, taught.NearestOutput, func(_ int, out []float32) {
-		want = append(want, taught.Distances(out, memory.Pictures, -1))
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = s.run(t.Context(), m.Graph, taught.MapOutput, func(_ int, out []float32) {
-		var scores []float64
-		for _, v := range out {
-			scores = append(scores, float64(v))
-		}
-		got = append(got, scores)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range want {
-		for k, d := range want[i] {
-			if score := taught.ScoreOf(d, m.Threshold); math.Abs(score-got[i][k]) > 1e-3 {
-				t.Fatalf("picture %d, place %d: the graph says %v, the lesson %v", i, k, got[i][k], score)
-			}
-		}
-	}
-	if a, b := taught.Distance(want[0]), taught.Distance(want[1]); !(b > 2*a) {
-		t.Errorf("distances: good cover %v, without a bolt %v; want twice as far at least", a, b)
-	}
 }
 
 // One bad part among the good ones must not make all that are bad alike pass.
@@ -136,7 +75,7 @@ func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
 			t.Errorf("%s: score %.2f, odd %v", p.Name, p.Score, p.Odd)
 		}
 	}
-	if !strings.Contains(string(m.Manifest), "from 14 good pictures") {
+	if !strings.Contains(string(m.Manifest), "from 14 good images") {
 		t.Errorf("the manifest does not say that 14 pictures were learned from:\n%s", m.Manifest)
 	}
 	for i := range pictures[:14] {
@@ -160,7 +99,7 @@ func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
 	if len(m.Pictures) != 3 || len(m.Skipped) != 3 {
 		t.Fatalf("%d pictures were seen, %d not: want 3 and 3", len(m.Pictures), len(m.Skipped))
 	}
-	for i, want := range []string{"torn: bad image", "black: invalid: it shows nothing", "again: the same picture as " + good[1].Name} {
+	for i, want := range []string{"torn: bad image", "black: invalid: it shows nothing", "again: the same image as " + good[1].Name} {
 		if got := fmt.Sprintf("%s: %v", m.Skipped[i].Name, m.Skipped[i].Why); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -168,7 +107,7 @@ func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
 	for name, pictures := range map[string][]GoodImage{
 		"none": nil, "too few": good[:2], "all torn": {broken, broken, broken}, "all alike": {good[0], good[0], good[0]},
 	} {
-		_, err := Train(t.Context(), Config{}, readable(pictures), slog.New(slog.DiscardHandler))
+		_, err := Train(t.Context(), Config{}, Request{Good: readable(pictures)}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
 			t.Errorf("%s: %v, want to be told how many are needed", name, err)
 		}
@@ -183,7 +122,7 @@ func TestCheckRecipe(t *testing.T) {
 		"model: a\nimage: {size: any}":        "",
 		"model: b":                            "names the model b",
 		"model: a@1":                          "names version 1",
-		"model: a\nimage: {size: [320, 240]}": "320 x 240 px alone, and a good picture has 640 x 480 px",
+		"model: a\nimage: {size: [320, 240]}": "320 x 240 px alone, and a good image has 640 x 480 px",
 		"model: a\nmodels: 3":                 "models",
 	} {
 		file := filepath.Join(t.TempDir(), "a.yaml")

@@ -2,111 +2,159 @@ package teach
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference"
-	decoded "github.com/assay-vision/assay/inference/decode"
-	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/taught"
 )
 
-// trainer runs the graphs that training needs.
-type trainer struct {
-	rt      *ort.Runtime
-	size    taught.Size
-	set     trainingSet
-	patches [][]float32 // of each picture those that may be remembered, see taught.Memory
+const (
+	// bankImages is the size of a memory bank in images' worth of patches: 2,048 patches at the default input size.
+	bankImages = 8
+	// screeningPatches is the size of the random bank against which outliers are found.
+	screeningPatches = 10_000
+	// outlierScore is the score from which an image is no good one: its distance is twice the threshold.
+	outlierScore = 2. / 3
+)
 
-	embeddings []taught.Embedding
+// trainer fits a model. Its images are numbered: the good ones first, then those with defects.
+type trainer struct {
+	extractor  taught.Extractor
+	set        trainingSet
+	defects    []LearnedDefect
+	randomBank int        // see Request
+	step       func()     // reports progress
+	backbones  []features // the small one first
 }
 
-// extractFeatures picks as many places of each picture, at random, and embeds it.
-func (s trainer) extractFeatures(ctx context.Context) (picked [][]float32, embeddings []taught.Embedding, err error) {
-	graph, err := taught.Describe(s.size)
+// extract runs the backbones, once for each image.
+func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
+	file, err := t.extractor.Features()
+	if err != nil {
+		return err
+	}
+	size, images := t.extractor.Size, slices.Clone(t.set.images)
+	for _, d := range t.defects {
+		images = append(images, d.Seen)
+	}
+	for _, width := range t.extractor.Widths() {
+		t.backbones = append(t.backbones, features{rt: rt, patches: size.Patches(), width: width})
+	}
+	input := func(i int) []float32 { return taught.Tensor(images[i]) }
+	return tensorGraph{file, 3, size.Height, size.Width}.run(ctx, rt, len(images), input, func(_ int, out []float32) {
+		for k, f := range t.backbones {
+			n := f.patches * f.width
+			t.backbones[k].images, out = append(f.images, slices.Clone(out[:n])), out[n:]
+		}
+		t.step()
+	})
+}
+
+// screen finds the good images to leave out, by the small backbone. Where a person adds to a version, none is left
+// out, and outliers are only reported.
+func (t *trainer) screen(ctx context.Context) (odd, outliers []bool, err error) {
+	f, n := t.backbones[0], len(t.set.images)
+	f.images, odd = f.images[:n], make([]bool, n)
+	distances, robust, embeddings := make([]float64, n), make([]float64, n), make([]taught.Embedding, n)
+	sample := f.sample(unmarked(odd), screeningPatches)
+	err = f.compare(ctx, sample, func(i int, cosines []float32) {
+		nearest := make([]float32, 0, f.patches*n)
+		for ofOneImage := range slices.Chunk(cosines, len(sample)/n) {
+			nearest = append(nearest, highest(ofOneImage))
+		}
+		distances[i], robust[i] = taught.Distance(taught.Distances(nearest, n, i)), taught.RobustDistance(nearest, n)
+		embeddings[i] = taught.Embed(f.images[i])
+	})
 	if err != nil {
 		return nil, nil, err
 	}
-	places := s.size.Places()
-	each := min(places, max(memoryPatches/len(s.set.names), 1))
-	err = s.run(ctx, graph, taught.PlacesOutput, func(i int, out []float32) {
-		var of []float32
-		for _, place := range rand.New(rand.NewPCG(1, uint64(i))).Perm(places)[:each] { //nolint:gosec // a sample, no secret
-			for c := range taught.Channels {
-				of = append(of, out[c*places+place])
+	outliers = taught.Outliers(robust, embeddings)
+	if slices.Contains(t.set.before, true) {
+		return odd, outliers, nil
+	}
+	threshold := taught.Threshold(pick(distances, unmarked(outliers)))
+	for i, d := range distances {
+		odd[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
+	}
+	if n := len(unmarked(odd)); n < minImages {
+		return nil, nil, fmt.Errorf("%w: only %d of the images are alike: give at least %d of one product and view",
+			inspection.ErrInvalid, n, minImages)
+	}
+	return odd, outliers, nil
+}
+
+// fit learns from these good images and all defects. It also returns the patch distances of every image, each without
+// that image's own patches in the banks.
+func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps [][]float64, err error) {
+	patches := t.extractor.Size.Patches()
+	size, random := bankImages*patches, bankImages*patches/2
+	if t.randomBank > 0 {
+		size, random = t.randomBank, t.randomBank
+	}
+	byImage := func(all []float64) [][]float64 { return slices.Collect(slices.Chunk(all, patches)) }
+	total := make([]float64, len(t.backbones[0].images)*patches)
+	maps = byImage(total)
+	for _, f := range t.backbones {
+		b, err := f.coreset(ctx, good, size, random)
+		if err != nil {
+			return s, nil, err
+		}
+		weight := taught.BankWeight(imageDistances(pick(byImage(b.heldOut), good))) / float64(len(t.backbones))
+		for i, d := range b.heldOut {
+			total[i] += weight * d
+		}
+		s.Banks = append(s.Banks, taught.Bank{Patches: f.gather(b.members), Weight: weight})
+	}
+	if len(t.defects) > 0 {
+		f := t.backbones[len(t.backbones)-1]
+		s.Head = t.fitHead(f, good, maps)
+		for i := range total {
+			total[i] += s.Head.Term(f.patch(i))
+		}
+	}
+	s.Threshold = taught.Threshold(imageDistances(pick(maps, good)))
+	return s, maps, nil
+}
+
+// fitHead gives the head the same spread on good images as the banks have.
+func (t *trainer) fitHead(f features, good []int, maps [][]float64) *taught.Head {
+	var normal, defective [][]float32
+	for _, index := range f.sample(good, math.MaxInt) {
+		normal = append(normal, f.patch(index))
+	}
+	for k, d := range t.defects {
+		i := len(t.set.images) + k
+		for _, box := range d.Boxes {
+			for _, p := range taught.DefectPatches(t.extractor.Size.PatchesIn(box), maps[i]) {
+				defective = append(defective, f.patch(i*f.patches+p))
 			}
 		}
-		picked, embeddings = append(picked, of), append(embeddings, taught.Embed(out))
-	})
-	return picked, embeddings, err
+	}
+	return taught.FitHead(normal, defective, taught.Spread(slices.Concat(pick(maps, good)...)))
 }
 
-// memory is that of all pictures but the odd ones.
-func (s trainer) memory(odd []bool) taught.Memory {
-	m := taught.Memory{Each: len(s.patches[0]) / taught.Channels}
-	for i, of := range s.patches {
-		if !odd[i] {
-			m.Pictures++
-			m.Places = append(m.Places, of...)
-		}
+func imageDistances(maps [][]float64) (out []float64) {
+	for _, m := range maps {
+		out = append(out, taught.Distance(m))
 	}
-	return m
+	return out
 }
 
-// compare holds each picture against the others that are not odd, and returns the distance of each of its places
-// and its taught.RobustDistance.
-func (s trainer) compare(ctx context.Context, odd []bool) (heats [][]float64, robust []float64, err error) {
-	m := s.memory(odd)
-	graph, err := taught.Compare(s.size, m)
-	if err != nil {
-		return nil, nil, err
-	}
-	next := 0 // number in the memory
-	err = s.run(ctx, graph, taught.NearestOutput, func(i int, out []float32) {
-		own := -1
-		if !odd[i] {
-			own = next
-			next++
+func unmarked(marks []bool) (indices []int) {
+	for i, marked := range marks {
+		if !marked {
+			indices = append(indices, i)
 		}
-		heats = append(heats, taught.Distances(out, m.Pictures, own))
-		robust = append(robust, taught.RobustDistance(out, m.Pictures))
-	})
-	return heats, robust, err
+	}
+	return indices
 }
 
-// run runs a graph over all pictures.
-func (s trainer) run(ctx context.Context, graph []byte, output string, see func(i int, out []float32)) error {
-	dir, err := os.MkdirTemp("", "assay-teach-")
-	if err != nil {
-		return fmt.Errorf("teach: %w", err)
+func pick[T any](all []T, indices []int) (out []T) {
+	for _, i := range indices {
+		out = append(out, all[i])
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	to := filepath.Join(dir, "taught", "1")
-	err = errors.Join(os.MkdirAll(to, 0o750), os.WriteFile(filepath.Join(to, models.GraphFile), graph, 0o600),
-		os.WriteFile(filepath.Join(to, models.ManifestFile), taught.Manifest(s.size, len(s.set.names), output), 0o600))
-	if err != nil {
-		return fmt.Errorf("teach: %w", err)
-	}
-	repo, err := models.Open(models.Dir(dir))
-	if err != nil {
-		return err
-	}
-	m, err := repo.Get("taught", "")
-	if err != nil {
-		return err
-	}
-	return inference.Outputs(ctx, s.rt, m, s.set.names, s.set.images, func(i int, outs []decoded.Output) error {
-		at := slices.IndexFunc(outs, func(o decoded.Output) bool { return o.Name == output })
-		if at < 0 {
-			return fmt.Errorf("%w: the graph has no output %s", inspection.ErrModelOutput, output)
-		}
-		see(i, outs[at].Data)
-		return nil
-	})
+	return out
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/camera/formats"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/taught"
 	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/teach"
 )
@@ -35,6 +36,11 @@ type teachFlags struct {
 	levels    string
 	models    string
 	recipes   string
+
+	grade      string
+	defects    string
+	size       int
+	randomBank int
 }
 
 // teachCommand makes models of good pictures. load reads the configuration.
@@ -51,7 +57,7 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 		Example: "  assayd teach --name bottle good-bottles/\n" +
 			"  assayd teach --name bottle --add more-good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
+			if len(args) == 0 && (!t.add || t.defects == "" && t.grade == "") {
 				return fmt.Errorf("%w: no pictures: name a folder of pictures of good parts", errUsage)
 			}
 			return nil
@@ -71,6 +77,12 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	f.StringVar(&t.levels, "levels", "", "sample values of black and white for pictures of more than 8 bits, such as 0:4095 for a camera of 12 bits")
 	f.StringVar(&t.models, "models", "my-models", "folder for the model, made when missing")
 	f.StringVar(&t.recipes, "recipes", "my-recipes", "folder for the recipe, made when missing; a recipe that is there stays")
+	f.StringVar(&t.grade, "grade", "", "standard, or fine, which is slower and needs the file of 'make fine' (default: standard; --add keeps the grade)")
+	f.StringVar(&t.defects, "defects", "", "COCO file with boxes around real defects to learn from; needs grade fine")
+	f.IntVar(&t.size, "size", 0, fmt.Sprintf("side of the model's input in px, %d to %d; larger finds smaller defects and is slower (default %d)",
+		taught.MinSide, taught.MaxSide, taught.DefaultSide))
+	f.IntVar(&t.randomBank, "random-bank", 0, "random patches in place of the coreset: the baseline of 'make eval-taught'")
+	f.Lookup("random-bank").Hidden = true
 	return cmd
 }
 
@@ -79,17 +91,22 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	if err != nil {
 		return err
 	}
+	req, err := t.request(ctx, out, cfg.Models.Dir, filepath.Dir(before))
+	if err != nil {
+		return err
+	}
 	good, err := t.open(before, paths)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "Learning from %d pictures ...\n", good.count)
+	fmt.Fprintf(out, "Learning from %d pictures ...\n", good.count+len(req.Defects))
+	req.Good = good.all(ctx)
 	start := time.Now()
-	lesson, err := teach.Train(ctx, cfg.Teach(), good.all(ctx), slog.New(slog.DiscardHandler))
+	lesson, err := teach.Train(ctx, cfg.Teach(), req, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	if t.add && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
+	if t.add && t.grade == "" && len(lesson.Defects) == 0 && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
 		good.explain(out, lesson)
 		return fmt.Errorf("%s knows all that these pictures show, and no version was made: add others", filepath.Dir(before))
 	}

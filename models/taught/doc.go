@@ -1,6 +1,6 @@
-// Package taught makes models from good pictures alone: a frozen network that was trained on photographs describes each
-// place of a picture, and a place is as anomalous as it is unlike every place of the good pictures. This is PatchCore
-// (Roth et al. 2022) with a random memory in place of a selected one.
+// Package taught builds anomaly models from good images. Frozen backbones compute features for each patch of an image,
+// and a patch's score is its distance to the nearest one in a memory bank of good patches (PatchCore, Roth et al.
+// 2022). Grade fine adds a second backbone and, given real defects, a linear head.
 //
-// The package writes graphs and screens training images. It runs no graph and decodes no picture: package teach does.
+// The package writes graphs and computes statistics. It runs no graph and decodes no image: package teach does.
 package taught

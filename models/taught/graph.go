@@ -14,183 +14,147 @@ import (
 //go:embed backbone.onnx
 var backbone []byte
 
-// Facts of the backbone.
+// Facts of the small backbone.
 const (
-	Channels = 112 // numbers that describe a place
-	Stride   = 16  // px of the input from one place to the next, on both axes
+	Channels = 112 // features of a patch
+	Stride   = 16  // px of the input from one patch to the next, on both axes
 )
 
 // Names of the graphs' inputs and outputs.
 const (
-	Input         = "image"
-	PlacesOutput  = "places" // of Describe
-	NearestOutput = "nearest"
-	MapOutput     = "anomaly_map"
-	ScoreOutput   = "pred_score"
+	Input        = "image"
+	TensorOutput = "output" // of the graphs that only training runs
+	MapOutput    = "anomaly_map"
+	ScoreOutput  = "pred_score"
 )
 
-// Size is a graph's input, px. Both sides are multiples of Stride.
-type Size struct{ Width, Height int }
+// minThreshold is above what rounding makes of copies of one image, and far below the distance of any two images of a
+// camera.
+const minThreshold = 1e-4
 
-// Places is how many places a picture has.
-func (s Size) Places() int { return s.Width / Stride * (s.Height / Stride) }
+// Extractor is the frozen part of a model.
+type Extractor struct {
+	Size Size
+	DINO *DINO // nil: grade standard
+}
 
-// area is about that of the inputs, px.
-const area = 384 * 384
+// Widths returns the number of features of a patch for each backbone, the small one first.
+func (e Extractor) Widths() []int {
+	if e.DINO == nil {
+		return []int{Channels}
+	}
+	return []int{Channels, e.DINO.width}
+}
 
-// SizeFor returns the input for pictures of a width for their height: about 384x384 px in these proportions. Longer
-// strips than 8 to 1 are squeezed to that.
-func SizeFor(ratio float64) Size {
-	ratio = min(max(ratio, 1./8), 8)
-	best, least := Size{}, 0.0
-	for w := Stride; w <= 1200; w += Stride {
-		h := max(int(float64(w)/ratio/Stride+0.5), 1) * Stride
-		off := abs(float64(w*h)/area-1) + abs(float64(w)/float64(h)/ratio-1)
-		if best.Width == 0 || off < least {
-			best, least = Size{w, h}, off
+// Scorer is the learned part of a model. A patch's distance is the sum of the terms of all banks and the head.
+type Scorer struct {
+	Banks     []Bank  // one for each backbone
+	Head      *Head   // on the last backbone; nil: none
+	Threshold float64 // the distance that scores 0.5
+}
+
+// Bank is the memory bank of one backbone. Its term is Weight times the cosine distance to the nearest of Patches.
+type Bank struct {
+	Patches []float32 // [count, width], each of unit length
+	Weight  float64
+}
+
+// Features returns a graph whose TensorOutput holds, for one backbone after another, [patches, width] features. Each
+// patch has unit length.
+func (e Extractor) Features() ([]byte, error) {
+	b, total := &builder{}, 0
+	features := e.extract(b)
+	for i, width := range e.Widths() {
+		features[i] = b.reshape(features[i], -1, e.Size.Patches()*width)
+		total += width
+	}
+	b.output(TensorOutput, b.opWith("Concat", attrs{"axis": 1}, features...), -1, 1, total, e.Size.Patches())
+	return e.finish(b)
+}
+
+// Similarity returns a graph that takes the features of one backbone, [n, 1, patches, width]. Its TensorOutput,
+// [n, 1, patches, count], is their cosine with each patch of bank, [count, width].
+func Similarity(patches, width int, bank []float32) ([]byte, error) {
+	b := &builder{}
+	b.output(TensorOutput, b.cosines(b.input(-1, 1, patches, width), bank, width), -1, 1, patches, len(bank)/width)
+	return onnx.Extend(onnx.Empty("similarity"), b.Extension)
+}
+
+// Graph returns the model: ScoreOutput, [n], and MapOutput, [n, 1, height/Stride, width/Stride]. A distance d becomes
+// the score d / (d + threshold): 0.5 at the threshold and never 1, so that large defects can still be ranked.
+func (e Extractor) Graph(s Scorer) ([]byte, error) {
+	if err := s.check(e.Widths()); err != nil {
+		return nil, err
+	}
+	b := &builder{}
+	features := e.extract(b)
+	var terms []string
+	for i, bank := range s.Banks {
+		nearest := b.reduce("ReduceMax", b.cosines(features[i], bank.Patches, e.Widths()[i]))
+		distance := b.op("Relu", b.op("Sub", b.scalar(1), nearest)) // rounding may make a cosine above 1
+		terms = append(terms, b.op("Mul", distance, b.scalar(bank.Weight)))
+	}
+	if h := s.Head; h != nil {
+		product := b.op("MatMul", features[len(features)-1], b.floats(h.Weights, len(h.Weights), 1))
+		terms = append(terms, b.op("Relu", b.op("Add", b.reshape(product, -1, e.Size.Patches()), b.scalar(h.Bias))))
+	}
+	distance := b.op("Sum", terms...)
+	b.Nodes = append(b.Nodes, onnx.Node{
+		Op: "TopK", Inputs: []string{distance, b.ints(Worst(e.Size.Patches()))}, Outputs: []string{"worst", "where"},
+	})
+	score := func(d string) string { return b.op("Div", d, b.op("Add", d, b.scalar(s.Threshold))) }
+	b.output(ScoreOutput, score(b.reduce("ReduceMean", "worst")), -1)
+	b.output(MapOutput, score(distance), -1, 1, e.Size.rows(), e.Size.columns())
+	b.Metadata = map[string]string{"assay.taught.threshold": strconv.FormatFloat(s.Threshold, 'g', 6, 64)}
+	if e.DINO != nil {
+		b.Metadata[digestKey] = e.DINO.digest
+	}
+	return e.finish(b)
+}
+
+func (s Scorer) check(widths []int) error {
+	if len(s.Banks) != len(widths) {
+		return fmt.Errorf("%w: %d memory banks for %d backbones", inspection.ErrInvalid, len(s.Banks), len(widths))
+	}
+	for i, bank := range s.Banks {
+		if n := len(bank.Patches); n == 0 || n%widths[i] != 0 {
+			return fmt.Errorf("%w: a memory bank of %d numbers: want a multiple of %d", inspection.ErrInvalid, n, widths[i])
 		}
 	}
-	return best
-}
-
-func abs(v float64) float64 { return max(v, -v) }
-
-// Memory is what a model remembers of the good pictures.
-type Memory struct {
-	Pictures int       // how many
-	Each     int       // places remembered of each
-	Places   []float32 // Channels numbers a place, of unit length; a picture's places lie together
-}
-
-func (m Memory) check() error {
-	if m.Pictures < 1 || m.Each < 1 || len(m.Places) != m.Pictures*m.Each*Channels {
-		return fmt.Errorf("%w: a memory of %d pictures with %d places each holds %d numbers", inspection.ErrInvalid, m.Pictures, m.Each, len(m.Places))
+	if !(s.Threshold > minThreshold*s.Banks[0].Weight) {
+		return fmt.Errorf("%w: the good images are all the same: give images of different parts", inspection.ErrInvalid)
 	}
 	return nil
 }
 
-// Describe returns a graph whose output "places", [n, 1, Channels, places], describes each place of a picture by a
-// vector of unit length.
-func Describe(s Size) ([]byte, error) {
-	return build(s, onnx.Extension{
-		Nodes:   []onnx.Node{{Op: "Reshape", Inputs: []string{"unit", "flat"}, Outputs: []string{PlacesOutput}}},
-		Weights: []onnx.Weight{ints("flat", -1, 1, Channels, int64(s.Places()))},
-		Outputs: []onnx.Tensor{{Name: PlacesOutput, Type: "float32", Shape: []int64{-1, 1, Channels, int64(s.Places())}}},
-	})
-}
-
-// Compare returns a graph whose output "nearest", [n, 1, places, pictures], is the cosine between each place and the
-// one of each remembered picture that is most like it.
-func Compare(s Size, m Memory) ([]byte, error) {
-	if err := m.check(); err != nil {
-		return nil, err
+// cosines has a row for each patch of x, because a maximum along a row takes half the time of one along a column.
+func (b *builder) cosines(x string, bank []float32, width int) string {
+	count, transposed := len(bank)/width, make([]float32, len(bank))
+	for i, v := range bank {
+		transposed[i%width*count+i/width] = v
 	}
-	return build(s, onnx.Extension{
-		Nodes: append(recall(),
-			onnx.Node{Op: "Reshape", Inputs: []string{"likeness", "by_picture"}, Outputs: []string{"likeness_by_picture"}},
-			onnx.Node{Op: "ReduceMax", Inputs: []string{"likeness_by_picture"}, Outputs: []string{"nearest_of_each"}, Attributes: last(3)},
-			onnx.Node{Op: "Reshape", Inputs: []string{"nearest_of_each", "as_map"}, Outputs: []string{NearestOutput}},
-		),
-		Weights: []onnx.Weight{
-			ints("one_row_a_channel", -1, Channels, int64(s.Places())), m.weight(),
-			ints("by_picture", -1, int64(s.Places()), int64(m.Pictures), int64(m.Each)),
-			ints("as_map", -1, 1, int64(s.Places()), int64(m.Pictures)),
-		},
-		Outputs: []onnx.Tensor{{Name: NearestOutput, Type: "float32", Shape: []int64{-1, 1, int64(s.Places()), int64(m.Pictures)}}},
-	})
+	return b.op("MatMul", x, b.floats(transposed, width, count))
 }
 
-// Graph returns the model: "pred_score", [n], and "anomaly_map", [n, 1, height/Stride, width/Stride]. A distance d
-// becomes the score d / (d + threshold): 0.5 at the threshold, and never 1, so that two defects are never alike because
-// both are far off.
-func Graph(s Size, m Memory, threshold float64) ([]byte, error) {
-	if err := m.check(); err != nil {
-		return nil, err
+// extract returns [n, patches, width] for each backbone. The small one's patches are averaged with their neighbours.
+func (e Extractor) extract(b *builder) []string {
+	image := b.input(-1, 3, e.Size.Height, e.Size.Width)
+	pooled := b.opWith("AveragePool", attrs{"kernel_shape": []int{3, 3}, "pads": []int{1, 1, 1, 1}}, "features")
+	features := []string{b.transpose(b.reshape(pooled, -1, Channels, e.Size.Patches()), 0, 2, 1)}
+	if e.DINO != nil {
+		d := dinoBuilder{b, e.DINO, e.Size.rows(), e.Size.columns()}
+		features = append(features, d.encode(d.adapt(image)))
 	}
-	if !(threshold > leastThreshold) {
-		return nil, fmt.Errorf("%w: the good pictures are all the same: give pictures of different parts", inspection.ErrInvalid)
+	for i, x := range features {
+		features[i] = b.op("Div", x, b.op("Max", b.opWith("ReduceL2", attrs{"axes": []int{-1}}, x), b.scalar(1e-6)))
 	}
-	return build(s, onnx.Extension{
-		Nodes: append(recall(),
-			onnx.Node{Op: "ReduceMax", Inputs: []string{"likeness"}, Outputs: []string{"nearest"}, Attributes: last(2)},
-			onnx.Node{Op: "Sub", Inputs: []string{"one", "nearest"}, Outputs: []string{"signed"}},
-			// rounding may make a cosine above 1
-			onnx.Node{Op: "Relu", Inputs: []string{"signed"}, Outputs: []string{"distance"}},
-			onnx.Node{Op: "Add", Inputs: []string{"distance", "threshold"}, Outputs: []string{"distance_and"}},
-			onnx.Node{Op: "Div", Inputs: []string{"distance", "distance_and"}, Outputs: []string{"scores"}},
-			onnx.Node{Op: "Reshape", Inputs: []string{"scores", "as_map"}, Outputs: []string{MapOutput}},
-			onnx.Node{Op: "TopK", Inputs: []string{"distance", "worst_count"}, Outputs: []string{"worst", "where"}},
-			onnx.Node{Op: "ReduceMean", Inputs: []string{"worst"}, Outputs: []string{"picture"}, Attributes: last(1)},
-			onnx.Node{Op: "Add", Inputs: []string{"picture", "threshold"}, Outputs: []string{"picture_and"}},
-			onnx.Node{Op: "Div", Inputs: []string{"picture", "picture_and"}, Outputs: []string{ScoreOutput}},
-		),
-		Weights: []onnx.Weight{
-			ints("one_row_a_channel", -1, Channels, int64(s.Places())), m.weight(), number("one", 1), number("threshold", float32(threshold)),
-			ints("worst_count", int64(Worst(s.Places()))), ints("as_map", -1, 1, int64(s.Height/Stride), int64(s.Width/Stride)),
-		},
-		Outputs: []onnx.Tensor{
-			{Name: ScoreOutput, Type: "float32", Shape: []int64{-1}},
-			{Name: MapOutput, Type: "float32", Shape: []int64{-1, 1, int64(s.Height / Stride), int64(s.Width / Stride)}},
-		},
-		Metadata: map[string]string{"assay.taught.pictures": strconv.Itoa(m.Pictures), "assay.taught.threshold": strconv.FormatFloat(threshold, 'g', 6, 64)},
-	})
+	return features
 }
 
-// leastThreshold is above what rounding makes of copies of one picture, and far below the distance of any two pictures
-// of a camera.
-const leastThreshold = 1e-4
-
-// Worst is how many of a picture's places its score is the mean of: one of a hundred.
-func Worst(places int) int { return max((places+50)/100, 1) }
-
-// recall compares each place with all that are remembered. The product has a row for each place, because a maximum over
-// neighbours in memory takes half the time of one over a stride.
-func recall() []onnx.Node {
-	return []onnx.Node{
-		{Op: "Reshape", Inputs: []string{"unit", "one_row_a_channel"}, Outputs: []string{"by_channel"}},
-		{Op: "Transpose", Inputs: []string{"by_channel"}, Outputs: []string{"by_place"}, Attributes: map[string]any{"perm": []int{0, 2, 1}}},
-		{Op: "MatMul", Inputs: []string{"by_place", "memory"}, Outputs: []string{"likeness"}},
-	}
-}
-
-// last takes an axis away.
-func last(axis int) map[string]any { return map[string]any{"axes": []int{axis}, "keepdims": 0} }
-
-// weight has a row for each channel.
-func (m Memory) weight() onnx.Weight {
-	n := m.Pictures * m.Each
-	rows := make([]float32, len(m.Places))
-	for i := range n {
-		for c := range Channels {
-			rows[c*n+i] = m.Places[i*Channels+c]
-		}
-	}
-	return onnx.Weight{Name: "memory", Shape: []int{Channels, n}, Floats: rows}
-}
-
-func number(name string, v float32) onnx.Weight {
-	return onnx.Weight{Name: name, Shape: []int{}, Floats: []float32{v}}
-}
-
-func ints(name string, v ...int64) onnx.Weight {
-	return onnx.Weight{Name: name, Shape: []int{len(v)}, Ints: v}
-}
-
-// build puts x behind the backbone and the description of its places, "unit": each with its neighbours (the mean of
-// 3x3), of unit length.
-func build(s Size, x onnx.Extension) ([]byte, error) {
-	if s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
+// finish puts the nodes behind the small backbone.
+func (e Extractor) finish(b *builder) ([]byte, error) {
+	if s := e.Size; s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
 		return nil, fmt.Errorf("%w: an input of %d x %d px: want multiples of %d", inspection.ErrInvalid, s.Width, s.Height, Stride)
 	}
-	x.Inputs = []onnx.Tensor{{Name: Input, Type: "float32", Shape: []int64{-1, 3, int64(s.Height), int64(s.Width)}}}
-	x.Nodes = append([]onnx.Node{
-		{Op: "AveragePool", Inputs: []string{"features"}, Outputs: []string{"smooth"}, Attributes: map[string]any{
-			"kernel_shape": []int{3, 3}, "pads": []int{1, 1, 1, 1}, "count_include_pad": 0,
-		}},
-		{Op: "ReduceL2", Inputs: []string{"smooth"}, Outputs: []string{"length"}, Attributes: map[string]any{"axes": []int{1}, "keepdims": 1}},
-		{Op: "Max", Inputs: []string{"length", "least"}, Outputs: []string{"length_above_0"}},
-		{Op: "Div", Inputs: []string{"smooth", "length_above_0"}, Outputs: []string{"unit"}},
-	}, x.Nodes...)
-	x.Weights = append([]onnx.Weight{number("least", 1e-6)}, x.Weights...)
-	return onnx.Extend(backbone, x)
+	return onnx.Extend(backbone, b.Extension)
 }

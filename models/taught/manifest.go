@@ -1,6 +1,9 @@
 package taught
 
-import "fmt"
+import (
+	"fmt"
+	"image"
+)
 
 // The backbone takes (pixel - shift) / spread.
 const (
@@ -8,10 +11,22 @@ const (
 	spread = 128
 )
 
-const manifestText = `# Written by assayd teach. The model knows good pictures alone: what is unlike all of them scores high.
+// Tensor returns an image of the input's size as a node feeds it to the model: [3, height, width].
+func Tensor(im *image.NRGBA) []float32 {
+	pixels := len(im.Pix) / 4
+	out := make([]float32, 3*pixels)
+	for i := range pixels {
+		for c := range 3 {
+			out[c*pixels+i] = (float32(im.Pix[4*i+c]) - shift) / spread
+		}
+	}
+	return out
+}
+
+const manifestText = `# Written by assayd teach. What is unlike all good images scores high.
 task: anomaly
-description: "Taught from %[1]d good pictures"
-license: "the backbone is EfficientNet-lite0, Apache-2.0"
+description: %[1]q
+license: %[8]q
 
 inputs:
   - name: %[2]s
@@ -32,17 +47,34 @@ output:
 labels: [anomaly]
 `
 
-// Manifest returns the manifest of a taught model, or of a graph of which output alone is read.
-func Manifest(s Size, pictures int, output string) []byte {
-	tensors := "{map: " + output + "}"
-	if output == MapOutput {
-		tensors = "{map: " + MapOutput + ", score: " + ScoreOutput + "}"
+// Manifest returns the manifest of a model that learned from so many images.
+func (e Extractor) Manifest(good, defective int) []byte {
+	about, license := fmt.Sprintf("Taught from %d good images", good), "the backbone is EfficientNet-lite0, Apache-2.0"
+	if defective > 0 {
+		about += fmt.Sprintf(" and %d with defects", defective)
 	}
-	return fmt.Appendf(nil, manifestText, pictures, Input, s.Width, s.Height, shift, spread, tensors)
+	if e.DINO != nil {
+		about, license = about+", grade fine", "the backbones are EfficientNet-lite0 and DINOv2-small, both Apache-2.0"
+	}
+	tensors := "{map: " + MapOutput + ", score: " + ScoreOutput + "}"
+	return fmt.Appendf(nil, manifestText, about, Input, e.Size.Width, e.Size.Height, shift, spread, tensors, license)
+}
+
+// TensorManifest lets a runtime open the graph of Features (3 channels) or Similarity (1 channel).
+func TensorManifest(channels, height, width int) []byte {
+	color := "gray"
+	if channels == 3 {
+		color = "rgb"
+	}
+	return fmt.Appendf(nil, `task: anomaly
+inputs: [{name: %s, layout: NCHW, color: %s, height: %d, width: %d, resize: stretch}]
+output: {decoder: anomaly, tensors: {map: %s}}
+labels: [anomaly]
+`, Input, color, height, width, TensorOutput)
 }
 
 const lightingText = `
-lighting: # of the good pictures; other lighting is named in results and in the status, and refuses nothing
+lighting: # of the good images; other lighting is named in results and in the status, and refuses nothing
   brightness: [%.2f, %.2f]
   red_to_blue: [%.4f, %.4f]
 `

@@ -15,34 +15,34 @@ const (
 	minForGroups = 6
 )
 
-// RobustDistance is an image's Distance when, at each place, the third of the images that is most like it does not
-// count. A few images that share a defect then cannot vouch for each other. nearest is the output of Compare.
-func RobustDistance(nearest []float32, pictures int) float64 {
-	places := make([]float64, 0, len(nearest)/pictures)
-	sorted := make([]float32, pictures)
-	for cosines := range slices.Chunk(nearest, pictures) {
+// RobustDistance is an image's Distance when, at each patch, the third of the images that is most like it does not
+// count. A few images that share a defect then cannot vouch for each other. nearest is as for Distances.
+func RobustDistance(nearest []float32, images int) float64 {
+	patches := make([]float64, 0, len(nearest)/images)
+	sorted := make([]float32, images)
+	for cosines := range slices.Chunk(nearest, images) {
 		copy(sorted, cosines)
 		slices.Sort(sorted)
-		places = append(places, max(1-float64(sorted[pictures-1-pictures/3]), 0))
+		patches = append(patches, max(1-float64(sorted[images-1-images/3]), 0))
 	}
-	return Distance(places)
+	return Distance(patches)
 }
 
-// Embedding describes a whole image: the mean of its places.
+// Embedding describes a whole image: the mean of its patches.
 type Embedding [Channels]float64
 
-// Embed averages the output of Describe.
-func Embed(described []float32) (e Embedding) {
-	places := len(described) / Channels
-	for i, v := range described {
-		e[i/places] += float64(v) / float64(places)
+// Embed averages the small backbone's features, [patches, Channels].
+func Embed(features []float32) (e Embedding) {
+	patches := len(features) / Channels
+	for i, v := range features {
+		e[i%Channels] += float64(v) / float64(patches)
 	}
 	return e
 }
 
 // Outliers marks the images that are unlike the majority, alone or in groups of up to a third of all. Each image has a
 // RobustDistance, which finds local differences, and an Embedding, which finds an empty fixture even if each of its
-// places resembles the background of good images. Of fewer than 6 images none is marked.
+// patches resembles the background of good images. Of fewer than 6 images none is marked.
 func Outliers(robust []float64, embeddings []Embedding) []bool {
 	out := make([]bool, len(robust))
 	if len(out) < minForGroups {

@@ -13,18 +13,19 @@ import (
 
 func TestSizeFollowsThePictures(t *testing.T) {
 	for _, c := range []struct{ ratio, least, most float64 }{{1, 1, 1}, {4. / 3, 1.28, 1.39}, {16. / 9, 1.7, 1.85}, {0.5, 0.47, 0.53}, {50, 7, 9}, {0.001, 0.1, 0.14}} {
-		s := SizeFor(c.ratio)
+		s := SizeFor(c.ratio, DefaultSide)
+		const area = DefaultSide * DefaultSide
 		if got := float64(s.Width) / float64(s.Height); got < c.least || got > c.most || s.Width%Stride != 0 || s.Height%Stride != 0 {
-			t.Errorf("pictures of %.3g to 1 are seen at %d x %d px, which is %.3g", c.ratio, s.Width, s.Height, got)
+			t.Errorf("images of %.3g to 1 are seen at %d x %d px, which is %.3g", c.ratio, s.Width, s.Height, got)
 		}
 		if n := s.Width * s.Height; n < area*3/4 || n > area*5/4 {
-			t.Errorf("pictures of %.3g to 1 are seen at %d px, want about %d", c.ratio, n, area)
+			t.Errorf("images of %.3g to 1 are seen at %d px, want about %d", c.ratio, n, area)
 		}
 	}
 }
 
 func TestAPictureIsNotComparedWithItself(t *testing.T) {
-	nearest := []float32{ // two places, each beside three pictures
+	nearest := []float32{ // two patches, each beside three images
 		1, 0.9, 0.7,
 		1, 0.5, 0.6,
 	}
@@ -50,35 +51,49 @@ func TestThresholdLetsNineOfTenPass(t *testing.T) {
 	}
 }
 
-func TestGraphsFitTheirManifests(t *testing.T) {
-	s := SizeFor(1.5)
-	m := Memory{Pictures: 2, Each: 3, Places: make([]float32, 2*3*Channels)}
-	graphs := map[string]func() ([]byte, error){
-		PlacesOutput:  func() ([]byte, error) { return Describe(s) },
-		NearestOutput: func() ([]byte, error) { return Compare(s, m) },
-		MapOutput:     func() ([]byte, error) { return Graph(s, m, 0.2) },
+func TestGraphFitsItsManifest(t *testing.T) {
+	e, banks := Extractor{Size: SizeFor(1.5, DefaultSide)}, []Bank{{make([]float32, 6*Channels), 1}}
+	graph, err := e.Graph(Scorer{Banks: banks, Threshold: 0.2})
+	if err != nil {
+		t.Fatal(err)
 	}
-	for output, make := range graphs {
-		graph, err := make()
-		if err != nil {
-			t.Fatal(err)
-		}
-		file, err := onnx.Read(graph)
-		if err != nil {
-			t.Fatal(err)
-		}
-		manifest, err := models.ParseManifest(models.ManifestFile, Manifest(s, 2, output))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := manifest.Check(models.InfoOf(file)); err != nil {
-			t.Errorf("%s: %v", output, err)
+	file, err := onnx.Read(graph)
+	if err != nil {
+		t.Fatal(err)
+	}
+	manifest, err := models.ParseManifest(models.ManifestFile, e.Manifest(2, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := manifest.Check(models.InfoOf(file)); err != nil || GradeOf(graph) != Standard {
+		t.Errorf("grade %s, %v", GradeOf(graph), err)
+	}
+	for name, s := range map[string]Scorer{
+		"threshold 0": {Banks: banks}, "no bank": {Threshold: 1}, "an empty bank": {Banks: []Bank{{}}, Threshold: 1},
+	} {
+		if _, err := e.Graph(s); !errors.Is(err, inspection.ErrInvalid) {
+			t.Errorf("%s: %v, want ErrInvalid", name, err)
 		}
 	}
-	if _, err := Graph(s, m, 0); !errors.Is(err, inspection.ErrInvalid) {
-		t.Errorf("threshold 0: %v, want ErrInvalid", err)
+}
+
+func TestDefectPatchesAreTheWorstThirdOfTheBox(t *testing.T) {
+	box := Size{64, 48}.PatchesIn(inspection.Box{X1: 16, Y1: 15, X2: 70, Y2: 32})
+	if want := []int{1, 2, 3, 5, 6, 7}; !slices.Equal(box, want) {
+		t.Fatalf("patches %v, want %v", box, want)
 	}
-	if _, err := Graph(s, Memory{Pictures: 2, Each: 3}, 0.2); !errors.Is(err, inspection.ErrInvalid) {
-		t.Errorf("no memory: %v, want ErrInvalid", err)
+	if got := DefectPatches(box, []float64{0: 9, 2: 2, 3: 1, 7: 3}); !slices.Equal(got, []int{7, 2}) {
+		t.Errorf("got %v, want 7 and 2", got)
+	}
+}
+
+// Good patches vary along the diagonal, and the defect lies beside it. The shrunk covariance is proportional to
+// [[3, 2], [2, 3]], so the weights are proportional to [3, -2].
+func TestHeadDiscountsWhatVariesAmongGoodPatches(t *testing.T) {
+	h := FitHead([][]float32{{0, 0}, {2, 2}}, [][]float32{{2, 1}}, 0.5)
+	for patch, want := range map[[2]float32]float64{{2, 1}: 1.5, {2, 2}: 0.5, {1, 1}: 0, {0, 5}: 0} {
+		if got := h.Term(patch[:]); !(math.Abs(got-want) < 1e-6) {
+			t.Errorf("%v: got %v, want %v", patch, got, want)
+		}
 	}
 }

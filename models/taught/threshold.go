@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// usual is the share of good pictures that shall score below 0.5. Not all of them: one odd picture among them would
+// usual is the share of good images that shall score below 0.5. Not all of them: one odd image among them would
 // then hide most defects.
 const usual = 0.9
 
-// Distances says how unlike the good pictures each place of one is. nearest is the output of Compare: for each place,
-// its cosine to the most similar one of each remembered picture. own is which of them is this picture itself, which
+// Distances says how unlike the good images each patch of one is. nearest holds, for each patch,
+// its cosine to the most similar one of each remembered image. own is which of them is this image itself, which
 // does not count.
-func Distances(nearest []float32, pictures, own int) []float64 {
-	out := make([]float64, len(nearest)/pictures)
+func Distances(nearest []float32, images, own int) []float64 {
+	out := make([]float64, len(nearest)/images)
 	for i := range out {
 		best := float32(-1)
-		for p := range pictures {
+		for p := range images {
 			if p != own {
-				best = max(best, nearest[i*pictures+p])
+				best = max(best, nearest[i*images+p])
 			}
 		}
 		out[i] = max(1-float64(best), 0)
@@ -26,9 +26,9 @@ func Distances(nearest []float32, pictures, own int) []float64 {
 	return out
 }
 
-// Distance is the picture's, of those of its places: the mean of the worst hundredth.
-func Distance(places []float64) float64 {
-	worst := slices.Sorted(slices.Values(places))[len(places)-Worst(len(places)):]
+// Distance is the image's, of those of its patches: the mean of the worst hundredth.
+func Distance(patches []float64) float64 {
+	worst := slices.Sorted(slices.Values(patches))[len(patches)-Worst(len(patches)):]
 	sum := 0.0
 	for _, d := range worst {
 		sum += d
@@ -36,7 +36,7 @@ func Distance(places []float64) float64 {
 	return sum / float64(len(worst))
 }
 
-// Threshold is the distance below which nine of ten good pictures lie, between two of them by linear interpolation.
+// Threshold is the distance below which nine of ten good images lie, between two of them by linear interpolation.
 func Threshold(distances []float64) float64 {
 	sorted := slices.Sorted(slices.Values(distances))
 	at := usual * float64(len(sorted)-1)
@@ -47,3 +47,9 @@ func Threshold(distances []float64) float64 {
 
 // ScoreOf is the score that a model with this threshold gives a distance.
 func ScoreOf(distance, threshold float64) float64 { return distance / (distance + threshold) }
+
+// Worst is how many of an image's patches its score is the mean of: one in a hundred.
+func Worst(patches int) int { return max((patches+50)/100, 1) }
+
+// BankWeight scales a backbone's distances so that the median good image has 1. Backbones can then be averaged.
+func BankWeight(distances []float64) float64 { return 1 / max(median(distances), minThreshold) }

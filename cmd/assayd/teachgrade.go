@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/cmd/assay/eval"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/taught"
+	"github.com/assay-vision/assay/teach"
+)
+
+// request returns all of a training request but its good images. previous is the folder of the version that --add
+// builds on.
+func (t teachFlags) request(ctx context.Context, out io.Writer, modelsDir, previous string) (req teach.Request, err error) {
+	if t.add && t.size != 0 {
+		return req, fmt.Errorf("%w: --size with --add: a version keeps its images only at its own size: "+
+			"teach again from the original images", errUsage)
+	}
+	req = teach.Request{Side: t.size, RandomBank: t.randomBank}
+	if req.Grade, req.Backbone, err = t.chooseGrade(out, modelsDir, previous); err != nil || t.defects == "" {
+		return req, err
+	}
+	if req.Grade != taught.Fine {
+		return req, fmt.Errorf("%w: --defects needs grade fine: run `make fine`, and give --grade fine", errUsage)
+	}
+	req.Defects, err = t.readDefects(ctx, out)
+	return req, err
+}
+
+func (t teachFlags) chooseGrade(out io.Writer, modelsDir, previous string) (taught.Grade, []byte, error) {
+	grade := taught.Grade(t.grade)
+	if grade != "" && grade != taught.Standard && grade != taught.Fine {
+		return "", nil, fmt.Errorf("%w: --grade %q: want standard or fine", errUsage, grade)
+	}
+	if t.add && grade != taught.Standard {
+		graph, err := os.ReadFile(filepath.Join(previous, models.GraphFile))
+		if err != nil || taught.GradeOf(graph) == taught.Fine {
+			return taught.Fine, graph, err
+		}
+	}
+	if grade != taught.Fine {
+		return taught.Standard, nil, nil
+	}
+	backbone, err := teach.FindBackbone(modelsDir, t.models)
+	if errors.Is(err, fs.ErrNotExist) {
+		fmt.Fprintf(out, "Warning: the model gets grade standard (%v). %s\n", err, teach.FineHint)
+		return taught.Standard, nil, nil
+	}
+	return taught.Fine, backbone, err
+}
+
+// readDefects reads the COCO file of --defects. Classes do not matter.
+func (t teachFlags) readDefects(ctx context.Context, out io.Writer) (defects []teach.DefectImage, err error) {
+	set, err := eval.ReadCOCO(t.defects)
+	if err != nil {
+		return nil, fmt.Errorf("--defects: %w", err)
+	}
+	if len(set.Images) > mostPictures {
+		return nil, fmt.Errorf("%w: --defects lists %d images: give at most %d", errUsage, len(set.Images), mostPictures)
+	}
+	for _, note := range set.Notes {
+		fmt.Fprintf(out, "Warning: %s: %s\n", t.defects, note)
+	}
+	boxes := make([][]inspection.Box, len(set.Images))
+	for _, truth := range set.Truths {
+		boxes[truth.Image] = append(boxes[truth.Image], truth.Box)
+	}
+	for i, im := range set.Images {
+		name := filepath.Join(set.Dir, im.File)
+		file, err := t.open("", []string{name})
+		if err != nil {
+			return nil, fmt.Errorf("--defects: %w", err)
+		}
+		for p, err := range file.all(ctx) {
+			if err != nil {
+				return nil, fmt.Errorf("--defects: %s: %w", name, err)
+			}
+			defects = append(defects, teach.DefectImage{Name: name, Image: p.Image, Boxes: boxes[i]})
+		}
+	}
+	return defects, nil
+}

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/camera/synthetic/parts"
+	"github.com/assay-vision/assay/models/taught/taughttest"
+	"github.com/assay-vision/assay/teach"
+)
+
+func TestTeachGrades(t *testing.T) {
+	home, modelsDir := t.TempDir(), t.TempDir()
+	coco := filepath.Join(shots(t, 1, parts.MissingPlate, parts.Side), "defects.json")
+	err := errors.Join(
+		os.WriteFile(filepath.Join(modelsDir, teach.BackboneFile), taughttest.Backbone(t), 0o600),
+		os.WriteFile(coco, []byte(`{"images": [{"id": 1, "file_name": "shot-0.png"}], "categories": [{"id": 1, "name": "x"}],
+			"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [100, 100, 90, 90]}]}`), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	step := func(version, want string, args ...string) string {
+		t.Helper()
+		out := teachIn(t, home, args...)
+		if manifest, _ := os.ReadFile(filepath.Join(home, "cover", version, "model.yaml")); !strings.Contains(string(manifest), want) {
+			t.Errorf("version %s does not say %q:\n%s", version, want, manifest)
+		}
+		return out
+	}
+	if out := step("1", `3 good images"`, "--grade", "fine", "--size", "128", covers(t, 0, 3)); !strings.Contains(out, teach.FineHint) {
+		t.Errorf("without the backbone, teach says %q", out)
+	}
+	for _, flag := range []string{"--defects=" + coco, "--size=320", "--grade=finest"} {
+		_, err := runCommand(t, "teach", "--name", "cover", "--models", home, "--add", flag, home)
+		if name, _, _ := strings.Cut(flag, "="); !errors.Is(err, errUsage) || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s: %v, want a usage error", flag, err)
+		}
+	}
+	step("2", "3 good images, grade fine", "--add", "--grade", "fine", "--set", "models.dir="+modelsDir)
+	step("3", "3 good images and 1 with defects, grade fine", "--add", "--defects", coco) // the backbone of version 2
+}

@@ -1,0 +1,72 @@
+package taught
+
+import (
+	"strconv"
+
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// builder collects the nodes and weights of a graph. Its methods take and return tensor names.
+type builder struct{ onnx.Extension }
+
+type attrs = map[string]any
+
+func (b *builder) op(op string, inputs ...string) string { return b.opWith(op, nil, inputs...) }
+
+func (b *builder) opWith(op string, a attrs, inputs ...string) string {
+	out := "taught/" + op + strconv.Itoa(len(b.Nodes))
+	b.Nodes = append(b.Nodes, onnx.Node{Op: op, Inputs: inputs, Outputs: []string{out}, Attributes: a})
+	return out
+}
+
+func (b *builder) constant(w onnx.Weight) string {
+	if w.Name == "" {
+		w.Name = "taught/constant" + strconv.Itoa(len(b.Weights))
+	}
+	b.Weights = append(b.Weights, w)
+	return w.Name
+}
+
+func (b *builder) floats(values []float32, shape ...int) string {
+	return b.constant(onnx.Weight{Shape: shape, Floats: values})
+}
+
+func (b *builder) scalar(v float64) string { return b.floats([]float32{float32(v)}) }
+
+func (b *builder) ints(values ...int) string {
+	return b.constant(onnx.Weight{Shape: []int{len(values)}, Ints: int64s(values)})
+}
+
+func (b *builder) reshape(x string, shape ...int) string { return b.op("Reshape", x, b.ints(shape...)) }
+
+func (b *builder) transpose(x string, perm ...int) string {
+	return b.opWith("Transpose", attrs{"perm": perm}, x)
+}
+
+func (b *builder) slice(x string, axis, from, to int) string {
+	return b.op("Slice", x, b.ints(from), b.ints(to), b.ints(axis))
+}
+
+// reduce removes the last axis.
+func (b *builder) reduce(op, x string) string {
+	return b.opWith(op, attrs{"axes": []int{-1}, "keepdims": 0}, x)
+}
+
+func (b *builder) input(shape ...int) string {
+	b.Inputs = []onnx.Tensor{{Name: Input, Type: "float32", Shape: int64s(shape)}}
+	return Input
+}
+
+// output reshapes x and makes it an output of the graph.
+func (b *builder) output(name, x string, shape ...int) {
+	b.Nodes = append(b.Nodes, onnx.Node{Op: "Reshape", Inputs: []string{x, b.ints(shape...)}, Outputs: []string{name}})
+	b.Outputs = append(b.Outputs, onnx.Tensor{Name: name, Type: "float32", Shape: int64s(shape)})
+}
+
+func int64s(values []int) []int64 {
+	out := make([]int64, len(values))
+	for i, v := range values {
+		out[i] = int64(v)
+	}
+	return out
+}

@@ -1,0 +1,194 @@
+package taught
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+const (
+	dinoLayers = 10 // of 12
+	dinoHeads  = 6
+	dinoStride = 14 // px a side of a patch
+
+	// Every graph holds the checkpoint's weights unchanged, under this prefix. So the next version of a model can be
+	// built from the last one.
+	dinoPrefix = "dinov2/"
+	digestKey  = "assay.taught.dinov2.sha256"
+
+	classToken = "embeddings.cls_token"
+	positions  = "embeddings.position_embeddings"
+	projection = "embeddings.patch_embeddings.projection"
+)
+
+// DINO is the second backbone of grade fine: the first layers of a DINOv2 (Oquab et al. 2023, arXiv 2304.07193), as
+// Dinov2Model of Hugging Face transformers computes them.
+type DINO struct {
+	weights map[string]onnx.Weight
+	width   int // features of a patch
+	grid    int // patches a side of the position embeddings
+	digest  string
+}
+
+// DINOShapes lists the weights that NewDINO needs. DINOv2-small has a width of 384 and a grid of 37.
+func DINOShapes(width, grid int) map[string][]int {
+	shapes := map[string][]int{classToken: {1, 1, width}, positions: {1, 1 + grid*grid, width}}
+	affine := func(name string, shape ...int) { shapes[name+".weight"], shapes[name+".bias"] = shape, shape[:1] }
+	affine(projection, width, 3, dinoStride, dinoStride)
+	affine("layernorm", width)
+	for i := range dinoLayers {
+		layer := layerName(i)
+		for _, name := range []string{"attention.query", "attention.key", "attention.value", "output.dense"} {
+			affine(layer+"attention."+name, width, width)
+		}
+		affine(layer+"mlp.fc1", 4*width, width)
+		affine(layer+"mlp.fc2", width, 4*width)
+		for _, n := range []string{"1", "2"} {
+			affine(layer+"norm"+n, width)
+			shapes[layer+"layer_scale"+n+".lambda1"] = []int{width}
+		}
+	}
+	return shapes
+}
+
+func layerName(i int) string { return fmt.Sprintf("encoder.layer.%d.", i) }
+
+// NewDINO takes the weights of a checkpoint, by name. The error wraps inspection.ErrInvalid.
+func NewDINO(weights map[string]onnx.Weight) (*DINO, error) {
+	shape := weights[positions].Shape
+	if len(shape) != 3 || shape[1] < 2 || shape[2]%dinoHeads != 0 {
+		return nil, fmt.Errorf("%w: the file holds no DINOv2 weights", inspection.ErrInvalid)
+	}
+	d := &DINO{weights: weights, width: shape[2], grid: int(math.Sqrt(float64(shape[1] - 1)))}
+	shapes, sum := DINOShapes(d.width, d.grid), sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(shapes)) {
+		if got := weights[name].Shape; !slices.Equal(got, shapes[name]) {
+			return nil, fmt.Errorf("%w: weight %s has the shape %v, want %v", inspection.ErrInvalid, name, got, shapes[name])
+		}
+		if err := binary.Write(sum, binary.LittleEndian, weights[name].Floats); err != nil {
+			return nil, err
+		}
+	}
+	d.digest = hex.EncodeToString(sum.Sum(nil))
+	return d, nil
+}
+
+// ReadDINO reads the result of File, or any model of grade fine. It verifies the weights' checksum, because damaged
+// weights would still give plausible scores. The error wraps inspection.ErrInvalid.
+func ReadDINO(file []byte) (*DINO, error) {
+	m, err := onnx.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	weights, err := onnx.ReadWeights(file, dinoPrefix)
+	if err != nil {
+		return nil, err
+	}
+	d, err := NewDINO(weights)
+	if err == nil && d.digest != m.Metadata[digestKey] {
+		return nil, fmt.Errorf("%w: the DINOv2 weights do not match their checksum", inspection.ErrInvalid)
+	}
+	return d, err
+}
+
+// File returns the backbone as an ONNX file. Its input is [n, 3, 196, 266], RGB, normalised as for ImageNet; its output
+// is [n, patches, width]. The input is not square, so that a comparison with the reference shows swapped axes.
+func (d *DINO) File() ([]byte, error) {
+	const rows, columns = 14, 19
+	b := dinoBuilder{&builder{}, d, rows, columns}
+	b.output(TensorOutput, b.encode(b.input(-1, 3, rows*dinoStride, columns*dinoStride)), -1, rows*columns, d.width)
+	b.Metadata = map[string]string{digestKey: d.digest, "license": "facebook/dinov2-small, Apache-2.0"}
+	return onnx.Extend(onnx.Empty("dinov2"), b.Extension)
+}
+
+// dinoBuilder writes the network for one grid of patches. ONNX Runtime folds the nodes that depend only on weights
+// when it loads the graph.
+type dinoBuilder struct {
+	*builder
+	*DINO
+	rows, columns int
+}
+
+func (b dinoBuilder) weight(name string) string {
+	w := b.weights[name]
+	w.Name = dinoPrefix + name
+	return b.constant(w)
+}
+
+// adapt converts the input of the small backbone. At 14/16 of its size, both backbones have the same grid.
+func (b dinoBuilder) adapt(image string) string {
+	const ratio = float32(dinoStride) / Stride
+	x := b.opWith("Resize", attrs{"mode": "linear"}, image, "", b.floats([]float32{1, 1, ratio, ratio}, 4))
+	mean, std := []float32{0.485, 0.456, 0.406}, []float32{0.229, 0.224, 0.225}
+	gain, offset := make([]float32, 3), make([]float32, 3)
+	for c := range gain {
+		gain[c], offset[c] = spread/255./std[c], (shift/255.-mean[c])/std[c]
+	}
+	return b.op("Add", b.op("Mul", x, b.floats(gain, 3, 1, 1)), b.floats(offset, 3, 1, 1))
+}
+
+// encode returns the patch tokens after the final layer normalisation: [n, patches, width].
+func (b dinoBuilder) encode(image string) string {
+	x := b.embed(image)
+	for i := range dinoLayers {
+		layer := layerName(i)
+		y := b.attention(b.norm(x, layer+"norm1"), layer+"attention.")
+		x = b.op("Add", x, b.linear(y, layer+"attention.output.dense", b.weight(layer+"layer_scale1.lambda1")))
+		y = b.gelu(b.linear(b.norm(x, layer+"norm2"), layer+"mlp.fc1", ""))
+		x = b.op("Add", x, b.linear(y, layer+"mlp.fc2", b.weight(layer+"layer_scale2.lambda1")))
+	}
+	return b.slice(b.reshape(b.norm(x, "layernorm"), -1, b.tokens(), b.width), 1, 1, b.tokens())
+}
+
+func (b dinoBuilder) tokens() int { return 1 + b.rows*b.columns }
+
+// embed returns the class token and the patch tokens of each image: [n * tokens, width].
+func (b dinoBuilder) embed(image string) string {
+	flatten := func(x string) string { return b.transpose(b.reshape(x, -1, b.width, b.rows*b.columns), 0, 2, 1) }
+	all := b.weight(positions)
+	grid := b.reshape(b.transpose(b.slice(all, 1, 1, 1+b.grid*b.grid), 0, 2, 1), 1, b.width, b.grid, b.grid)
+	// The defaults of ONNX's cubic mode are PyTorch's bicubic without align_corners.
+	grid = b.opWith("Resize", attrs{"mode": "cubic"}, grid, "", "", b.ints(1, b.width, b.rows, b.columns))
+	fixed := b.opWith("Concat", attrs{"axis": 1}, b.op("Add", b.weight(classToken), b.slice(all, 1, 0, 1)), flatten(grid))
+
+	x := b.opWith("Conv", attrs{"strides": []int{dinoStride, dinoStride}},
+		image, b.weight(projection+".weight"), b.weight(projection+".bias"))
+	x = b.op("Pad", flatten(x), b.ints(0, 1, 0, 0, 0, 0)) // a row of zeros for the class token
+	return b.reshape(b.op("Add", x, fixed), -1, b.width)
+}
+
+func (b dinoBuilder) attention(x, prefix string) string {
+	each := b.width / dinoHeads
+	heads := func(name, gain string, perm ...int) string {
+		return b.transpose(b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, each), perm...)
+	}
+	query := heads("query", b.scalar(1/math.Sqrt(float64(each))), 0, 2, 1, 3)
+	weights := b.op("Softmax", b.op("MatMul", query, heads("key", "", 0, 2, 3, 1)))
+	return b.reshape(b.transpose(b.op("MatMul", weights, heads("value", "", 0, 2, 1, 3)), 0, 2, 1, 3), -1, b.width)
+}
+
+// linear is a dense layer. gain, if not empty, scales its outputs at no cost.
+func (b dinoBuilder) linear(x, name, gain string) string {
+	w, bias := b.weight(name+".weight"), b.weight(name+".bias")
+	if gain != "" {
+		w, bias = b.op("Mul", w, b.reshape(gain, -1, 1)), b.op("Mul", bias, gain)
+	}
+	return b.opWith("Gemm", attrs{"transB": 1}, x, w, bias)
+}
+
+func (b dinoBuilder) norm(x, name string) string {
+	return b.opWith("LayerNormalization", attrs{"epsilon": float32(1e-6)}, x, b.weight(name+".weight"), b.weight(name+".bias"))
+}
+
+// gelu is spelled in the pattern that ONNX Runtime fuses: opset 17 has no such operator.
+func (b dinoBuilder) gelu(x string) string {
+	erf := b.op("Erf", b.op("Div", x, b.scalar(math.Sqrt2)))
+	return b.op("Mul", b.op("Mul", x, b.op("Add", erf, b.scalar(1))), b.scalar(0.5))
+}

@@ -1,0 +1,20 @@
+package taught
+
+import "github.com/assay-vision/assay/models/onnx"
+
+// Grade says which backbones a model has.
+type Grade string
+
+// The grades.
+const (
+	Standard Grade = "standard" // EfficientNet-lite0
+	Fine     Grade = "fine"     // and DINOv2-small
+)
+
+// GradeOf returns the grade of a taught model.onnx. Models from before there were grades are Standard.
+func GradeOf(graph []byte) Grade {
+	if m, err := onnx.Read(graph); err == nil && m.Metadata[digestKey] != "" {
+		return Fine
+	}
+	return Standard
+}

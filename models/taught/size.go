@@ -1,0 +1,48 @@
+package taught
+
+import (
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Sides of a square input, px.
+const (
+	DefaultSide = 256
+	MinSide     = 128
+	MaxSide     = 640
+)
+
+// Size is a graph's input, px. Both sides are multiples of Stride.
+type Size struct{ Width, Height int }
+
+// SizeFor returns the input for images of this width over height, with the area of a square of this side. Strips longer
+// than 8 to 1 are squeezed to that.
+func SizeFor(ratio float64, side int) Size {
+	ratio = min(max(ratio, 1./8), 8)
+	best, least := Size{}, math.Inf(1)
+	for w := Stride; w <= 4*side; w += Stride {
+		h := max(int(float64(w)/ratio/Stride+0.5), 1) * Stride
+		if off := math.Abs(float64(w*h)/float64(side*side)-1) + math.Abs(float64(w)/float64(h)/ratio-1); off < least {
+			best, least = Size{w, h}, off
+		}
+	}
+	return best
+}
+
+func (s Size) rows() int    { return s.Height / Stride }
+func (s Size) columns() int { return s.Width / Stride }
+
+// Patches is how many patches an image has. They are numbered row by row.
+func (s Size) Patches() int { return s.rows() * s.columns() }
+
+// PatchesIn returns the patches that a box overlaps. The box is in px of the input.
+func (s Size) PatchesIn(b inspection.Box) (patches []int) {
+	for i := range s.Patches() {
+		x, y := float64(i%s.columns()*Stride), float64(i/s.columns()*Stride)
+		if max(x, b.X1) < min(x+Stride, b.X2) && max(y, b.Y1) < min(y+Stride, b.Y2) {
+			patches = append(patches, i)
+		}
+	}
+	return patches
+}

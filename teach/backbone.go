@@ -1,0 +1,33 @@
+package teach
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// BackboneFile is the name of the file that `make fine` writes.
+const BackboneFile = "dinov2-small.onnx"
+
+// FineHint is for users whose model gets grade standard because BackboneFile is missing.
+const FineHint = "Grade fine finds smaller defects and learns from real ones: run `make fine` and copy " +
+	BackboneFile + " into models.dir."
+
+// FindBackbone reads BackboneFile from the first folder that has it. Empty names are skipped. The error wraps
+// fs.ErrNotExist if none has it.
+func FindBackbone(dirs ...string) ([]byte, error) {
+	var tried []string
+	for _, dir := range dirs {
+		if dir == "" {
+			continue
+		}
+		if file, err := os.ReadFile(filepath.Join(dir, BackboneFile)); !errors.Is(err, fs.ErrNotExist) {
+			return file, err
+		}
+		tried = append(tried, dir)
+	}
+	return nil, fmt.Errorf("%s in [%s]: %w", BackboneFile, strings.Join(tried, ", "), fs.ErrNotExist)
+}
