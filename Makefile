@@ -46,7 +46,7 @@ test: ## Format, vet, lint, build and all tests, with the seconds of each stage
 	@scripts/test.sh
 
 .PHONY: test-cameras
-test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Station); needs root, 12 minutes
+test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Station); needs root, over 10 minutes
 	@scripts/setup.sh cameras
 	@scripts/test-cameras.sh
 

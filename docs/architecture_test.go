@@ -156,6 +156,12 @@ var importRules = []importRule{
 		external: []string{"C", "golang.org/x/sys", "github.com/bluenviron/mediacommon/v2"},
 	},
 	{
+		// All cameras of a computer, from one file. See ADR 0042.
+		path:     "camera/agent",
+		internal: []string{"inspection", "proto", "camera", "camera/genicam", "camera/rtsp", "camera/video"},
+		external: []string{"go.yaml.in/yaml/v3", "google.golang.org/grpc"},
+	},
+	{
 		// Which recipe revision and model version judge.
 		path:     "catalog",
 		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store"},
@@ -181,7 +187,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "store/pgserver"},
+		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "store/pgserver"},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",

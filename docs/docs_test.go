@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/camera/agent"
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -139,6 +140,12 @@ func readExample(t *testing.T, b block) error {
 	case "yaml providers", "yaml variants", "yaml golden":
 		_, err := models.ParseManifest(b.where(), []byte(smallManifest+b.text))
 		return err
+	case "yaml cameras":
+		cfg, err := agent.Parse("cameras.yaml", []byte(b.text))
+		if err != nil {
+			return err
+		}
+		return cfg.Err()
 	case "yaml config":
 		file := filepath.Join(t.TempDir(), "assay.yaml")
 		if err := os.WriteFile(file, []byte(b.text), 0o600); err != nil {
@@ -147,7 +154,7 @@ func readExample(t *testing.T, b block) error {
 		_, err := node.Load(file, nil, nil)
 		return err
 	}
-	return fmt.Errorf("the block says %q, want yaml recipe, yaml manifest, yaml providers, yaml variants, yaml golden or yaml config, so that it can be read", strings.Join(b.info, " "))
+	return fmt.Errorf("the block says %q, want yaml recipe, yaml manifest, yaml providers, yaml variants, yaml golden, yaml cameras or yaml config, so that it can be read", strings.Join(b.info, " "))
 }
 
 // readRecipe parses a recipe and holds it against the file that it shows, and against its model where that one ships.

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/cmd/assay/bench"
+	"github.com/assay-vision/assay/cmd/assay/cameras"
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/demo"
 	"github.com/assay-vision/assay/cmd/usage"
@@ -62,7 +63,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	}
 	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand())
 	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
-		a.deliveriesCommand())
+		a.deliveriesCommand(), cameras.Command(&a.App))
 	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.evalCommand())
 	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
 	shown := demo.Commands{Receive: receive, PrintPart: a.received, DrawResult: a.drawResult}

@@ -59,7 +59,7 @@ func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*came
 	cfg := camera.DefaultStream()
 	cfg.Addrs = flags.Nodes
 	if len(cfg.Addrs) == 0 {
-		cfg.Addrs = a.all()
+		cfg.Addrs = a.Addresses()
 	}
 	cfg.DialOptions = a.Options
 	cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe, cfg.Client = flags.Line, flags.Station, flags.Camera, flags.Recipe, "assay/"+a.Version

@@ -75,5 +75,5 @@ func (a *App) Dial() (*grpc.ClientConn, error) {
 	return wire.Connect(a.Addr, append([]grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64 << 20))}, a.Options...)...)
 }
 
-// all are the addresses of the node, the best first.
-func (t target) all() []string { return append([]string{t.Addr}, t.others...) }
+// Addresses are the addresses of the node, the best first.
+func (t target) Addresses() []string { return append([]string{t.Addr}, t.others...) }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"image"
-	"image/color"
 	"image/draw"
 	_ "image/jpeg" // a form of images
 	_ "image/png"  // another
@@ -100,40 +99,11 @@ func Frame(im inspection.Image) (image.Image, error) {
 		out, _, err := Decode(im.Data.Bytes())
 		return out, err
 	}
-	if err := im.Validate(); err != nil {
+	view, err := View(im)
+	if err != nil {
 		return nil, err
 	}
-	out, data := image.NewRGBA(image.Rect(0, 0, im.Width, im.Height)), im.Data.Bytes()
-	for y := range im.Height {
-		for x := range im.Width {
-			out.SetRGBA(x, y, pixel(im, data, x, y))
-		}
-	}
+	out := image.NewRGBA(view.Bounds())
+	draw.Draw(out, out.Rect, view, image.Point{}, draw.Src)
 	return out, nil
-}
-
-// pixel reads one raw pixel. Of a Bayer pattern it takes the colours of the cell of 2 x 2 px: enough to look at.
-func pixel(im inspection.Image, data []byte, x, y int) color.RGBA {
-	at := func(x, y int) uint8 { return data[min(y, im.Height-1)*im.Stride+min(x, im.Width-1)] }
-	var red image.Point // where in its cell the red one lies; the blue one lies across
-	switch im.PixelFormat {
-	case inspection.RGB8:
-		p := data[y*im.Stride+3*x:]
-		return color.RGBA{p[0], p[1], p[2], 255}
-	case inspection.BGR8:
-		p := data[y*im.Stride+3*x:]
-		return color.RGBA{p[2], p[1], p[0], 255}
-	case inspection.BayerRG8:
-	case inspection.BayerGR8:
-		red.X = 1
-	case inspection.BayerGB8:
-		red.Y = 1
-	case inspection.BayerBG8:
-		red = image.Pt(1, 1)
-	default:
-		return color.RGBA{at(x, y), at(x, y), at(x, y), 255}
-	}
-	x, y = x&^1, y&^1
-	green := (int(at(x+1-red.X, y+red.Y)) + int(at(x+red.X, y+1-red.Y))) / 2
-	return color.RGBA{at(x+red.X, y+red.Y), uint8(green), at(x+1-red.X, y+1-red.Y), 255}
 }

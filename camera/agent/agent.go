@@ -1,0 +1,188 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// pollInterval is how often the file is read. A change applies when two reads in a row agree, so that a file that is
+// being written stops no camera.
+const pollInterval = time.Second
+
+// ErrUnrecorded says that frames or gaps reached no node before their camera stopped.
+var ErrUnrecorded = errors.New("not everything was recorded")
+
+// Agent runs the cameras of a file. It is safe for concurrent use.
+type Agent struct {
+	client Client
+	log    *slog.Logger
+	first  *Config // its listen addresses stay in use
+	reload chan struct{}
+	claims claims
+	work   sync.WaitGroup
+
+	mu         sync.Mutex
+	cfg        *Config
+	runners    []*runner
+	problem    error // why the file is not fully in effect
+	unrecorded error
+}
+
+// New returns an agent that does nothing until Run.
+func New(cfg *Config, client Client, log *slog.Logger) *Agent {
+	return &Agent{client: client, log: log, first: cfg, cfg: cfg, reload: make(chan struct{}, 1)}
+}
+
+// Run streams all cameras and follows the file until ctx ends. It then waits up to 10 s for frames to be recorded. The
+// only error is ErrUnrecorded. Run may be called once.
+func (a *Agent) Run(ctx context.Context) error {
+	a.apply(ctx, a.first)
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	applied, previous := a.first.text, a.first.text
+	for {
+		forced := false
+		select {
+		case <-ctx.Done():
+			a.work.Wait()
+			return a.unrecorded
+		case <-a.reload:
+			forced = true
+		case <-poll.C:
+		}
+		text, err := os.ReadFile(a.first.File)
+		if forced || bytes.Equal(text, previous) && !bytes.Equal(text, applied) {
+			applied = text
+			a.load(ctx, text, err)
+		}
+		previous = text
+	}
+}
+
+// Reload has the file and its credentials read now, and failed cameras started again. It does not wait.
+func (a *Agent) Reload() {
+	select {
+	case a.reload <- struct{}{}:
+	default:
+	}
+}
+
+func (a *Agent) load(ctx context.Context, text []byte, err error) {
+	var cfg *Config
+	if err == nil {
+		cfg, err = Parse(a.first.File, text)
+	}
+	if err == nil {
+		a.apply(ctx, cfg)
+		return
+	}
+	a.log.Error("configuration refused: all cameras keep their previous settings", "error", err)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.problem = fmt.Errorf("all cameras keep their previous settings: %w", err)
+}
+
+// apply starts and stops cameras without waiting for any. Only Run's goroutine calls it.
+func (a *Agent) apply(ctx context.Context, cfg *Config) {
+	var next, started []*runner
+	var problems []error
+	for _, c := range cfg.Cameras {
+		r, _ := a.runner(c.Name)
+		running := r != nil && r.status().State != Failed
+		switch {
+		case running && c.Err != nil:
+			problems = append(problems, fmt.Errorf("camera %s keeps its previous settings: %w", c.Name, c.Err))
+		case !running || !reflect.DeepEqual(r.cam, c):
+			r = newRunner(c, &a.claims, a.log)
+			started = append(started, r)
+		}
+		next = append(next, r)
+	}
+	if cfg.Listen != a.first.Listen || cfg.MetricsListen != a.first.MetricsListen {
+		problems = append(problems, errors.New("listen or metrics_listen changed: restart the agent to use it"))
+	}
+	a.mu.Lock()
+	old := a.runners
+	a.cfg, a.runners, a.problem = cfg, next, errors.Join(problems...)
+	a.mu.Unlock()
+	for _, r := range old {
+		if !slices.Contains(next, r) {
+			r.retire()
+		}
+	}
+	a.log.Info("configuration applied", "file", cfg.File, "cameras", len(next), "started", len(started))
+	for _, err := range problems {
+		a.log.Error("a change was refused", "error", err)
+	}
+	for _, r := range started {
+		a.work.Go(func() {
+			err := r.run(ctx, a.client)
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			a.unrecorded = errors.Join(a.unrecorded, err)
+		})
+	}
+}
+
+func (a *Agent) runner(name string) (*runner, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, r := range a.runners {
+		if r.cam.Name == name {
+			return r, nil
+		}
+	}
+	return nil, fmt.Errorf("camera %q: %w", name, inspection.ErrNotFound)
+}
+
+// Trigger takes one image with a camera that waits for software triggers. Errors: inspection.ErrNotFound,
+// inspection.ErrInvalid, or the camera's.
+func (a *Agent) Trigger(ctx context.Context, name string) error {
+	r, err := a.runner(name)
+	if err != nil {
+		return err
+	}
+	if in := r.input.Load(); in != nil && in.trigger != nil {
+		return in.trigger(ctx)
+	}
+	return fmt.Errorf("%w: camera %s is not waiting for a trigger: set trigger: software, without a rate", inspection.ErrInvalid, name)
+}
+
+// claims keeps a camera from opening a source that another still reads, such as its predecessor before a reload.
+type claims struct {
+	mu   sync.Mutex
+	held map[*runner]claim
+}
+
+// acquire returns the runner that is in the way, or nil if r has its claims now.
+func (c *claims) acquire(r *runner) *runner {
+	want := r.cam.claim()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for other, held := range c.held {
+		if other != r && (held.overlaps(want) || other.cam.Name == r.cam.Name) {
+			return other
+		}
+	}
+	if c.held == nil {
+		c.held = map[*runner]claim{}
+	}
+	c.held[r] = want
+	return nil
+}
+
+func (c *claims) release(r *runner) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.held, r)
+}

@@ -1,0 +1,6 @@
+// Package agent runs all cameras of one computer from one configuration file. Each camera has its own source, stream
+// and goroutines, so one that fails affects no other.
+//
+// Load reads the file, Agent runs it and follows its changes, and Check tries one camera with one image. sources.go is
+// the only file that knows the kinds of sources. The package knows neither the command line nor HTTP.
+package agent

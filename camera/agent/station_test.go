@@ -1,0 +1,145 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"image"
+	"image/png"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// station is an agent, its folder, and a node that passes and records every frame.
+type station struct {
+	assayv1.UnimplementedInspectionServiceServer
+	*Agent
+	t         *testing.T
+	dir, addr string
+	nodeAway  atomic.Bool
+	stop      func() error
+
+	mu      sync.Mutex
+	records map[string]int // frames and gaps by recipe
+}
+
+func newStation(t *testing.T) *station {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &station{t: t, dir: t.TempDir(), addr: listener.Addr().String(), records: map[string]int{}}
+	server := grpc.NewServer()
+	assayv1.RegisterInspectionServiceServer(server, s)
+	go server.Serve(listener)
+	t.Cleanup(server.Stop)
+	return s
+}
+
+func (s *station) Inspect(stream assayv1.InspectionService_InspectServer) error {
+	for !s.nodeAway.Load() {
+		request, err := stream.Recv()
+		if err != nil {
+			return nil
+		}
+		stream.Send(s.answer(request))
+	}
+	return status.Error(codes.Unavailable, "away")
+}
+
+func (s *station) answer(request *assayv1.InspectRequest) *assayv1.InspectResponse {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	recorded := &assayv1.Recorded{}
+	response := &assayv1.InspectResponse{Message: &assayv1.InspectResponse_Recorded{Recorded: recorded}}
+	switch m := request.Message.(type) {
+	case *assayv1.InspectRequest_Hello:
+		terms := &assayv1.RecipeTerms{Name: m.Hello.Recipe, Ready: true, Budget: durationpb.New(time.Hour)}
+		response.Message = &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{Credits: 4, Recipes: []*assayv1.RecipeTerms{terms}}}
+	case *assayv1.InspectRequest_Frame:
+		s.records[m.Frame.Header.Recipe]++
+		response.Message = &assayv1.InspectResponse_Answer{Answer: &assayv1.Answer{
+			Seq: m.Frame.Header.Seq, Verdict: assayv1.Verdict_VERDICT_PASS, Recorded: true,
+		}}
+	case *assayv1.InspectRequest_Dropped:
+		s.records[m.Dropped.Recipe] += int(m.Dropped.LastSeq-m.Dropped.FirstSeq) + 1
+		recorded.Dropped = []uint64{m.Dropped.FirstSeq}
+	case *assayv1.InspectRequest_Announced:
+		recorded.Announced = []uint64{m.Announced.Seq}
+	}
+	return response
+}
+
+func (s *station) recorded(recipe string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.records[recipe]
+}
+
+func (s *station) write(name string, data []byte) string {
+	file := filepath.Join(s.dir, name)
+	os.MkdirAll(filepath.Dir(file), 0o755)
+	os.WriteFile(filepath.Join(s.dir, "part"), data, 0o644)
+	if err := os.Rename(filepath.Join(s.dir, "part"), file); err != nil {
+		s.t.Fatal(err)
+	}
+	return file
+}
+
+func (s *station) writeImage(name string) {
+	var data bytes.Buffer
+	png.Encode(&data, image.NewGray(image.Rect(0, 0, 8, 8)))
+	s.write(name, data.Bytes())
+}
+
+func (s *station) configure(cameras string) string {
+	return s.write("cameras.yaml", []byte("nodes: ['"+s.addr+"']\nline: l\nstation: s\ncameras: {"+cameras+"}"))
+}
+
+func (s *station) load(cameras string) *Config {
+	cfg, err := Load(s.configure(cameras))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return cfg
+}
+
+func (s *station) start(cameras string) {
+	s.Agent = New(s.load(cameras), Client{}, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error)
+	go func() { done <- s.Run(ctx) }()
+	s.stop = sync.OnceValue(func() error { cancel(); return <-done })
+	s.t.Cleanup(func() { s.stop() })
+}
+
+func (s *station) camera(name string) CameraStatus {
+	if r, err := s.runner(name); err == nil {
+		return r.status()
+	}
+	return CameraStatus{}
+}
+
+func (s *station) await(what string, done func() bool) {
+	s.t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Fatalf("waited in vain for %s: %+v", what, s.Status())
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package livepage
+
+import (
+	"image"
+	"image/color"
+)
+
+const (
+	previewSide = 1024    // px
+	maxSamples  = 1 << 19 // of larger areas, evenly spaced rows are measured
+)
+
+// exposure describes the whole image. Shares are 0 to 1.
+type exposure struct {
+	Histogram [256]int `json:"histogram"` // of grey values
+	Mean      float64  `json:"mean"`
+	Black     float64  `json:"black"` // all channels are 0
+	White     float64  `json:"white"` // any channel is 255
+}
+
+// grey is BT.601 luma, 0 to 255.
+func grey(c color.RGBA64) int {
+	return (19595*int(c.R>>8) + 38470*int(c.G>>8) + 7471*int(c.B>>8) + 1<<15) >> 16
+}
+
+// rowStep is odd, so that both kinds of rows of a Bayer pattern are measured.
+func rowStep(r image.Rectangle) int { return (r.Dx()*r.Dy()+maxSamples-1)/maxSamples | 1 }
+
+func expose(im image.RGBA64Image) (e exposure) {
+	all, n := im.Bounds(), 0.0
+	for y := 0; y < all.Dy(); y += rowStep(all) {
+		for x := range all.Dx() {
+			c := im.RGBA64At(x, y)
+			value := grey(c)
+			e.Histogram[value]++
+			e.Mean += float64(value)
+			switch max(c.R, c.G, c.B) >> 8 {
+			case 0:
+				e.Black++
+			case 255:
+				e.White++
+			}
+			n++
+		}
+	}
+	n = max(n, 1)
+	e.Mean, e.Black, e.White = e.Mean/n, e.Black/n, e.White/n
+	return e
+}
+
+// focus is the variance of the 4-neighbour Laplacian at full resolution, in grey values squared: the unit of a recipe's
+// min_sharpness.
+func focus(im image.RGBA64Image, region image.Rectangle) float64 {
+	if region = region.Intersect(im.Bounds().Inset(1)); region.Empty() {
+		return 0
+	}
+	at := func(x, y int) int { return grey(im.RGBA64At(x, y)) }
+	var n, sum, squares float64
+	for y := region.Min.Y; y < region.Max.Y; y += rowStep(region) {
+		left, middle := at(region.Min.X-1, y), at(region.Min.X, y)
+		for x := region.Min.X; x < region.Max.X; x++ {
+			right := at(x+1, y)
+			l := float64(left + right + at(x, y-1) + at(x, y+1) - 4*middle)
+			n, sum, squares = n+1, sum+l, squares+l*l
+			left, middle = middle, right
+		}
+	}
+	return squares/n - sum/n*sum/n
+}
+
+// shrink reduces an image to previewSide at most. It averages two samples a pixel, so its cost does not grow with the
+// sensor.
+func shrink(im image.RGBA64Image) image.Image {
+	size := im.Bounds().Size()
+	step := (max(size.X, size.Y) + previewSide - 1) / previewSide
+	if step <= 1 {
+		return im
+	}
+	out := image.NewRGBA(image.Rect(0, 0, max(size.X/step, 1), max(size.Y/step, 1)))
+	mean := func(a, b uint16) uint8 { return uint8((a>>8 + b>>8) / 2) }
+	for y := range out.Rect.Dy() {
+		for x := range out.Rect.Dx() {
+			a, b := im.RGBA64At(x*step, y*step), im.RGBA64At(min(x*step+step/2, size.X-1), min(y*step+step/2, size.Y-1))
+			out.SetRGBA(x, y, color.RGBA{mean(a.R, b.R), mean(a.G, b.G), mean(a.B, b.B), 255})
+		}
+	}
+	return out
+}
