@@ -24,7 +24,7 @@ demo: build ## Start a node, judge a line's frames and show the results (DEMO_SE
 	@bin/assay demo
 
 .PHONY: demo-teach
-demo-teach: build ## Teach a model from 20 good pictures of a product and show its verdicts on new ones
+demo-teach: build ## Teach a product from 20 good images, learn from an operator, and compare both versions
 	@rm -rf build/demo-teach
 	@bin/assay demo --teach --dir build/demo-teach
 
@@ -53,6 +53,11 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 .PHONY: test-short
 test-short: ## The quick tests, about two minutes: no lint, browser, PostgreSQL or end-to-end tests
 	@scripts/test.sh short
+
+.PHONY: test-learn
+test-learn: setup ## Two nodes learn with learn: auto, share the version, and pause after a rollback; 1 minute
+	@scripts/setup.sh postgres
+	@. scripts/env.sh; go test -tags gocv_specific_modules,gocv_videoio,acceptance -vet=off -timeout=60m -v -run Cluster ./learn
 
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx

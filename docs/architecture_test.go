@@ -171,12 +171,19 @@ var importRules = []importRule{
 		path:     "teach",
 		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/imaging", "inference/ort"},
 	},
+	{
+		// Teaching on a running node, and learning from operator decisions (ADR 0046). learn/worker computes.
+		path: "learn",
+		internal: []string{
+			"inspection", "inspection/recipe", "models", "teach", "inference", "inference/imaging", "inference/ort",
+		},
+	},
 	// One running node: all packages but the camera's.
 	{
 		path: "node",
 		internal: []string{
 			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging",
-			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach",
+			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach", "learn",
 			"cluster/routing",
 		},
 		external: []string{
@@ -187,7 +194,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "store/pgserver"},
+		internal: []string{"inspection", "proto", "models", "node", "teach", "learn", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "store/pgserver"},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",

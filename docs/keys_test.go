@@ -99,11 +99,13 @@ func tagged(t reflect.Type, tag, prefix string) []string {
 	var out []string
 	for i := range t.NumField() {
 		f := t.Field(i)
-		key := prefix + f.Tag.Get(tag)
+		key, _, _ := strings.Cut(prefix+f.Tag.Get(tag), ",")
 		if f.Type.Kind() == reflect.Pointer {
 			f.Type = f.Type.Elem()
 		}
 		switch {
+		case key == "training.comparison": // products.proto describes its fields
+			out = append(out, key)
 		case f.Type.Kind() == reflect.Struct:
 			out = append(append(out, key), tagged(f.Type, tag, key+".")...)
 		case f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct:

@@ -68,6 +68,11 @@ func (m Manifest) Files() []string {
 			}
 		}
 	}
+	for _, im := range m.Training.Images {
+		if !slices.Contains(names, im.File) {
+			names = append(names, im.File)
+		}
+	}
 	return names
 }
 

@@ -23,6 +23,8 @@ type Manifest struct {
 	Variants []Variant `yaml:"variants"`
 	// pictures with known answers, which are asked for whenever the version is loaded; left out: none
 	Golden Golden `yaml:"golden"`
+	// what a taught version was made from; left out: the version cannot learn
+	Training Training `yaml:"training"`
 }
 
 // DefaultVariant is the name of GraphFile among the graphs of a version.

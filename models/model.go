@@ -78,6 +78,19 @@ func (m *Model) VariantGraph(variant string) ([]byte, error) {
 // File reads a file of the version by its path, one of Manifest.Files. It checks what VariantGraph does. The bytes are
 // the caller's.
 func (m *Model) File(name string) ([]byte, error) {
+	files, err := m.checkedFiles()
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(files, func(f file) bool { return f.name == name })
+	if i < 0 {
+		return nil, fmt.Errorf("%w: the manifest of model %s@%s lists no file %q", inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, name)
+	}
+	return files[i].data, nil
+}
+
+// checkedFiles reads all files, and fails if they no longer have the version's digest.
+func (m *Model) checkedFiles() ([]file, error) {
 	files, err := m.files()
 	if err != nil {
 		return nil, err
@@ -86,11 +99,7 @@ func (m *Model) File(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%w: model %s@%s in %s changed on disk: SHA-256 %.12s…, was %.12s… when the repository was opened: restore its files, or give the change a version of its own",
 			inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, path.Join(m.root.Name, m.dir), got, m.Ref.Digest)
 	}
-	i := slices.IndexFunc(files, func(f file) bool { return f.name == name })
-	if i < 0 {
-		return nil, fmt.Errorf("%w: the manifest of model %s@%s lists no file %q", inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, name)
-	}
-	return files[i].data, nil
+	return files, nil
 }
 
 // file is one file of a version.

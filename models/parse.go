@@ -139,7 +139,7 @@ func (d *document) readStruct(n *yaml.Node, v reflect.Value, field string) {
 	fields := map[string]int{}
 	var names []string
 	for i := range v.NumField() {
-		name := v.Type().Field(i).Tag.Get("yaml")
+		name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("yaml"), ",")
 		fields[name] = i
 		names = append(names, name)
 	}

@@ -30,7 +30,7 @@ type Upload struct {
 }
 
 // maxFiles is how many files an upload may bring: three for each golden picture, the manifest, and a few graphs.
-const maxFiles = 3*maxGoldenPictures + 16
+const maxFiles = 3*maxGoldenPictures + MaxTrainingImages + 16
 
 // incoming is the file that is being received.
 type incoming struct {

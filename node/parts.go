@@ -7,7 +7,11 @@ import (
 
 // everySecond calls do once a second until ctx ends, and logs the first of consecutive errors.
 func (n *Node) everySecond(ctx context.Context, failure string, do func(context.Context) error) {
-	tick := time.NewTicker(time.Second)
+	n.every(ctx, time.Second, failure, do)
+}
+
+func (n *Node) every(ctx context.Context, interval time.Duration, failure string, do func(context.Context) error) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	failing := false
 	for {

@@ -9,7 +9,8 @@ lint:
     - ENUM_ZERO_VALUE_SUFFIX
   ignore_only:
     # PeerService.Judge takes frames as cameras send them, so that one codec leaves the image where it lies.
-    RPC_REQUEST_RESPONSE_UNIQUE: [assay/v1/inspection.proto, assay/v1/peer.proto]
+    # PeerService.CopyModel is ModelService.PushModel under another access rule.
+    RPC_REQUEST_RESPONSE_UNIQUE: [assay/v1/inspection.proto, assay/v1/models.proto, assay/v1/peer.proto]
     RPC_REQUEST_STANDARD_NAME: [assay/v1/peer.proto]
     RPC_RESPONSE_STANDARD_NAME: [assay/v1/peer.proto]
 breaking:

@@ -76,6 +76,7 @@ func openGuarded(t *testing.T) *guarded {
 	}
 	g.testServer = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
+		d.Products = noProducts{}
 	})
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(g.keeper.Trust())
@@ -350,3 +351,11 @@ func TestNetworkNeedsCertificates(t *testing.T) {
 		t.Errorf("got %v, want ErrInvalid that names the certificates", err)
 	}
 }
+
+// noProducts is a node on which nothing was taught.
+type noProducts struct{ unusedProducts }
+
+type unusedProducts = server.Products
+
+func (noProducts) Products(context.Context) ([]inspection.Product, error) { return nil, nil }
+func (noProducts) CanCreate() error                                       { return nil }

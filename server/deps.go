@@ -211,6 +211,7 @@ type Deps struct {
 	Recording    func() inspection.RecordingStatus // must not wait; nil: the node always records
 	Catalog      Catalog
 	Versions     Versions
+	Products     Products // nil: the node does not teach
 	Results      Results
 	Parts        Parts
 	Deliveries   Deliveries

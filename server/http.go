@@ -41,6 +41,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	s.routeRecipes(mux)
 	s.routeViews(mux)
 	s.routeVersions(mux)
+	s.routeProducts(mux)
 	if s.deps.Page != nil {
 		mux.Handle("GET /", withPagePolicy(s.deps.Page))
 		mux.Handle("GET /v1/", http.NotFoundHandler()) // unknown API paths must not serve the page

@@ -86,3 +86,8 @@ func (p *peerService) forecast(job inspection.Job) inspection.Forecast {
 	}
 	return p.srv.deps.Peer.Forecast(job)
 }
+
+// CopyModel takes a version that another node has learned.
+func (p *peerService) CopyModel(stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) error {
+	return (&modelService{srv: p.srv}).PushModel(stream)
+}

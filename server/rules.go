@@ -62,11 +62,13 @@ var rules = ruleTable{
 	},
 	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
 	{access.Manage, ofNode}: {
+		"/assay.v1.ProductService/ListProducts", "/assay.v1.ProductService/Learn", "/assay.v1.ProductService/ActivateProposal",
+		"GET /v1/products", "POST /v1/products", "POST /v1/products/{name}/learn", "POST /v1/products/{name}/activate",
 		"/assay.v1.ModelService/ProfileModel", "/assay.v1.ModelService/PushModel", "/assay.v1.ModelService/ActivateModel",
 		"/assay.v1.ModelService/RollbackModel", "/assay.v1.ModelService/RemoveModel",
 		"POST /v1/models/{name}/activate", "POST /v1/models/{name}/rollback", "DELETE /v1/models/{name}/versions/{version}",
 	},
-	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge"},
+	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel"},
 	{access.Maintain, ofNode}: {
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 		"GET /debug/pprof/", "GET /debug/pprof/profile", "GET /debug/pprof/trace",

@@ -161,6 +161,9 @@ func (s *Server) register() {
 	assayv1.RegisterModelServiceServer(s.grpc, &modelService{srv: s})
 	assayv1.RegisterRecipeServiceServer(s.grpc, &recipeService{srv: s})
 	assayv1.RegisterNodeServiceServer(s.grpc, &nodeService{srv: s})
+	if s.deps.Products != nil {
+		assayv1.RegisterProductServiceServer(s.grpc, &productService{srv: s})
+	}
 	if s.deps.Peer != nil {
 		assayv1.RegisterPeerServiceServer(s.grpc, &peerService{srv: s})
 	}

@@ -54,6 +54,7 @@ func RecordGolden(ctx context.Context, cfg Config, dir string, reportAt float64,
 	if err != nil {
 		return nil, err
 	}
+	v.manifest.Training = models.Training{} // its images stay
 	out := &GoldenSet{Files: map[string][]byte{}, stale: v.manifest.Files()}
 	for i, a := range answers {
 		p := models.GoldenPicture{Image: inference.GoldenFile(pictures[i].Name, pictures[i].Image), Expect: a.Expect}
@@ -135,7 +136,7 @@ func openFolder(dir string) (versionFolder, error) {
 		}
 	}
 	if err == nil {
-		err = os.WriteFile(filepath.Join(to, models.ManifestFile), v.text, 0o600)
+		err = os.WriteFile(filepath.Join(to, models.ManifestFile), models.Without(v.text, "training"), 0o600)
 	}
 	if err != nil {
 		return v, errors.Join(fmt.Errorf("copy the version: %w", err), os.RemoveAll(v.copy))

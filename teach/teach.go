@@ -44,6 +44,9 @@ type Request struct {
 	// Good is ranged over twice. An error beside an image says why it cannot be read.
 	Good    iter.Seq2[GoodImage, error]
 	Defects []DefectImage // grade standard skips them
+	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
+	Ignore []inspection.Box
+	Frame  inspection.Size
 	// Side is that of a square with the area of the model's input, px. 0: taught.DefaultSide. GoodImage.Before
 	// overrides it.
 	Side int
@@ -134,6 +137,9 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	}
 	defer func() { _ = rt.Close() }()
 	t := &trainer{extractor: taught.Extractor{Size: m.Size, DINO: dino}, set: set, defects: m.Defects, randomBank: req.RandomBank}
+	if t.extractor.Mask, err = m.mask(req); err != nil {
+		return nil, err
+	}
 	done := 0
 	t.step = func() {
 		if done++; req.Progress != nil {

@@ -43,7 +43,7 @@ func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
 	for _, width := range t.extractor.Widths() {
 		t.backbones = append(t.backbones, features{rt: rt, patches: size.Patches(), width: width})
 	}
-	input := func(i int) []float32 { return taught.Tensor(images[i]) }
+	input := func(i int) []float32 { return t.extractor.Mask.Apply(taught.Tensor(images[i])) }
 	return tensorGraph{file, 3, size.Height, size.Width}.run(ctx, rt, len(images), input, func(_ int, out []float32) {
 		for k, f := range t.backbones {
 			n := f.patches * f.width

@@ -181,9 +181,9 @@ func TestTheDemoTeaches(t *testing.T) {
 	if status != 0 {
 		t.Fatalf("exit status %d, want 0:\n%s\n%s", status, out, errs)
 	}
-	contains(t, out, "16 of 16 defective covers were held back")
+	contains(t, out, "Version 2 is active", "12 of 12    12 of 12")
 	drawn, err := os.ReadDir(filepath.Join(dir, "called-covers"))
-	if err != nil || len(drawn) < 16 {
-		t.Errorf("%d covers are drawn, %v; want the 16 defective ones at least", len(drawn), err)
+	if err != nil || len(drawn) < 12 {
+		t.Errorf("%d covers are drawn, %v; want the 12 defective ones at least", len(drawn), err)
 	}
 }

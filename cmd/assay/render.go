@@ -23,7 +23,7 @@ const renderBudget = time.Minute
 func (a *app) renderCommand() *cobra.Command {
 	var boards, products, good int
 	var task, set, size string
-	var png bool
+	var png, covers bool
 	cmd := &cobra.Command{
 		Use:   "render folder",
 		Short: "Generate a labelled set of synthetic boards and a recipe for it",
@@ -56,6 +56,9 @@ func (a *app) renderCommand() *cobra.Command {
 			if entries, err := os.ReadDir(args[0]); err == nil && len(entries) > 0 {
 				return fmt.Errorf("%s is not empty: remove it or name another folder", args[0])
 			}
+			if covers {
+				return a.renderCovers(args[0])
+			}
 			if err := r.write(boards); err != nil {
 				return err
 			}
@@ -71,6 +74,10 @@ func (a *app) renderCommand() *cobra.Command {
 	f.StringVar(&size, "size", "640x640", "width and height of a board in pixels")
 	f.BoolVar(&png, "png", false, "write PNG (default: JPEG of quality 95)")
 	f.StringVar(&task, "task", string(eval.Detect), "detect, classify or anomaly")
+	f.BoolVar(&covers, "covers", false, "write pump covers instead, to try teaching on the page")
+	for _, other := range []string{"boards", "set", "products", "good", "size", "png", "task"} {
+		cmd.MarkFlagsMutuallyExclusive("covers", other)
+	}
 	return cmd
 }
 

@@ -68,6 +68,7 @@ func (a *app) streamCommand() *cobra.Command {
 	f.StringVar(&policy, "policy", "block", "what to do when the buffer is full: block, drop-oldest, drop-newest")
 	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "maximum frames buffered until they are recorded")
 	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "maximum image bytes buffered until they are recorded")
+	f.BoolVar(&cam.NewProduct, "new-product", false, "send although the node lacks the recipe, to teach it on the page from these frames")
 	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded separately from production")
 	f.BoolVarP(&quiet, "quiet", "q", false, "print only the summary")
 	return cmd

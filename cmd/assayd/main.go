@@ -92,6 +92,6 @@ func command() *cobra.Command {
 	root.AddCommand(goldenCommand(load), teachCommand(load), joinCommand(func() (node.Config, error) {
 		return node.LoadToJoin(path, os.Environ(), set)
 	}))
-	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load))
+	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load), learnCommand(load), workerCommand())
 	return root
 }

@@ -36,6 +36,7 @@ type teachFlags struct {
 	levels    string
 	models    string
 	recipes   string
+	base      baseVersion
 
 	grade      string
 	defects    string
@@ -95,6 +96,9 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	if err != nil {
 		return err
 	}
+	if t.base, err = readBase(before); err != nil {
+		return err
+	}
 	good, err := t.open(before, paths)
 	if err != nil {
 		return err
@@ -102,11 +106,11 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	fmt.Fprintf(out, "Learning from %d pictures ...\n", good.count+len(req.Defects))
 	req.Good = good.all(ctx)
 	start := time.Now()
-	lesson, err := teach.Train(ctx, cfg.Teach(), req, slog.New(slog.DiscardHandler))
+	lesson, err := teach.Train(ctx, cfg.Teach(), t.base.extend(req), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
-	if t.add && t.grade == "" && len(lesson.Defects) == 0 && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
+	if t.add && t.grade == "" && len(lesson.Defects) <= len(t.base.defects) && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
 		good.explain(out, lesson)
 		return fmt.Errorf("%s knows all that these pictures show, and no version was made: add others", filepath.Dir(before))
 	}
@@ -190,24 +194,9 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	return newest, good, nil
 }
 
-const taughtRecipe = `# Written by assayd teach: docs/recipes.md says what each line means and what else there is.
-name: %[1]s
-model: %[1]s
-%[2]sclasses:
-  anomaly: {review_at: 0.5}    # a person looks; add reject_at once you have seen how defects score
-report_at: 0.1
-budget: 2s
-fallback: REVIEW
-keep: {pass: all}              # good pictures are what the next version learns from
-`
-
 // recipe writes the recipe, or says whether the one that is there will do.
 func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 	file := filepath.Join(t.recipes, t.name+".yaml")
-	size := ""
-	if len(l.Frames) == 1 {
-		size = fmt.Sprintf("image: {size: [%d, %d]}       # frames of another size are not judged\n", l.Frames[0].Width, l.Frames[0].Height)
-	}
 	if err := os.MkdirAll(t.recipes, 0o755); err != nil { //nolint:gosec // a recipe is for everybody
 		return fmt.Errorf("write the recipe: %w", err)
 	}
@@ -220,7 +209,7 @@ func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 		return nil
 	}
 	if err == nil {
-		_, err = fmt.Fprintf(f, taughtRecipe, t.name, size)
+		_, err = f.WriteString(teach.RecipeText(t.name, l.Frames, models.Boxes(t.base.training.Ignore)))
 		if closing := f.Close(); err == nil {
 			err = closing
 		}

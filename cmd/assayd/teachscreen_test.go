@@ -28,7 +28,7 @@ func shots(t *testing.T, n int, d parts.Defect, rows int) string {
 				shot.Pix[k] += uint8(noise.IntN(7))
 			}
 		}
-		if _, err := writePNG(filepath.Join(dir, fmt.Sprintf("shot-%d.png", i)), shot); err != nil {
+		if err := writePNG(filepath.Join(dir, fmt.Sprintf("shot-%d.png", i)), shot); err != nil {
 			t.Fatal(err)
 		}
 	}

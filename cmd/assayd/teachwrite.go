@@ -4,19 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"image"
 	"image/png"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/teach"
 )
@@ -32,8 +29,12 @@ func (t teachFlags) write(ctx context.Context, cfg node.Config, version int, l *
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
 	dir := filepath.Join(temp, t.name, strconv.Itoa(version))
-	if err := writeLesson(ctx, cfg, dir, l); err != nil {
-		return err
+	files, _, err := l.Version(ctx, cfg.Teach(), t.base.training, t.base.origins)
+	if err == nil {
+		err = teach.WriteFiles(dir, files)
+	}
+	if err != nil {
+		return fmt.Errorf("write the model: %w", err)
 	}
 	if err := os.Rename(dir, filepath.Join(t.home(), strconv.Itoa(version))); err != nil {
 		return fmt.Errorf("write the model: %w", err)
@@ -41,45 +42,18 @@ func (t teachFlags) write(ctx context.Context, cfg node.Config, version int, l *
 	return nil
 }
 
-// writeLesson writes a version, with the good pictures as the model saw them and a golden set of two of them.
-func writeLesson(ctx context.Context, cfg node.Config, dir string, l *teach.Model) error {
-	if err := os.MkdirAll(filepath.Join(dir, goodFolder), 0o755); err != nil { //nolint:gosec // a model is for everybody
-		return fmt.Errorf("write the model: %w", err)
-	}
-	err := errors.Join(writeFile(filepath.Join(dir, models.GraphFile), l.Graph), writeFile(filepath.Join(dir, models.ManifestFile), l.Manifest))
-	var golden []teach.GoldenImage
-	for i, p := range l.Pictures {
-		if p.Odd || err != nil {
-			continue
-		}
-		var data []byte
-		data, err = writePNG(filepath.Join(dir, goodFolder, fmt.Sprintf("%04d.png", i+1)), p.Seen)
-		if len(golden) < 2 {
-			golden = append(golden, teach.GoldenImage{Name: fmt.Sprintf("good-%d", len(golden)+1), Image: data})
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("write the model: %w", err)
-	}
-	set, err := teach.RecordGolden(ctx, cfg.Teach(), dir, 0.1, golden, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return fmt.Errorf("record the golden set: %w", err)
-	}
-	return set.Write(dir)
-}
-
 func writeFile(name string, data []byte) error {
 	return os.WriteFile(name, data, 0o644) //nolint:gosec // a model is for everybody
 }
 
-func writePNG(name string, im image.Image) ([]byte, error) {
+func writePNG(name string, im image.Image) error {
 	var data bytes.Buffer
 	// the default takes as long as the model's look at the picture
 	quick := png.Encoder{CompressionLevel: png.BestSpeed}
 	if err := quick.Encode(&data, im); err != nil {
-		return nil, err
+		return err
 	}
-	return data.Bytes(), writeFile(name, data.Bytes())
+	return writeFile(name, data.Bytes())
 }
 
 // standOuts names the good pictures that would be called, and draws where they are unlike the others.
@@ -100,7 +74,7 @@ func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error 
 	var names []string // of the odd ones, to be typed
 	for i, p := range called {
 		name := fmt.Sprintf("%02d-%s.png", i+1, strings.TrimSuffix(filepath.Base(p.Name), filepath.Ext(p.Name)))
-		if _, err := writePNG(filepath.Join(dir, name), drawHeat(p)); err != nil {
+		if err := writePNG(filepath.Join(dir, name), drawHeat(p)); err != nil {
 			return fmt.Errorf("draw what stands out: %w", err)
 		}
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)

@@ -15,6 +15,7 @@ type Extension struct {
 	// Inputs and Outputs take the place of the graph's own.
 	Inputs, Outputs []Tensor
 	Nodes           []Node // in the order in which they run, behind the graph's own
+	First           []Node // run before the graph's own
 	Weights         []Weight
 	Metadata        map[string]string
 }
@@ -42,6 +43,10 @@ func Extend(file []byte, x Extension) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	first, err := Extension{Nodes: x.First}.nodes()
+	if err != nil {
+		return nil, err
+	}
 	var rest, own []byte
 	err = each(file, func(f field) error {
 		if f.number != 7 {
@@ -64,7 +69,7 @@ func Extend(file []byte, x Extension) ([]byte, error) {
 	for _, key := range slices.Sorted(maps.Keys(x.Metadata)) {
 		rest = appendBody(rest, 14, appendText(appendText(nil, 1, key), 2, x.Metadata[key]))
 	}
-	return appendBody(rest, 7, append(own, graph...)), nil
+	return appendBody(rest, 7, slices.Concat(first, own, graph)), nil
 }
 
 // nodes are the fields that the extension adds to a graph.

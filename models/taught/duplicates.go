@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	cell  = 4 // px a side of a thumbnail's pixel
-	block = 8 // thumbnail pixels a side that are compared together
+	thumbnailSide = 96 // about; maxResidual was chosen at this size
+	block         = 8  // thumbnail pixels a side that are compared together
 	// maxResidual is by how many grey values (RMS) a block may differ between two images of one part: see README.md.
 	maxResidual = 0.8
 	// lookBack bounds the work. Repeated images of a part are taken close to each other.
@@ -17,7 +17,10 @@ const (
 // NearDuplicates counts the images that seem to show the same part as another one: they differ only by sensor noise,
 // exposure and a shift of about a pixel. All have one size. It compares pixels, for the backbone reacts to noise as
 // much as to the differences between precise parts.
-func NearDuplicates(images []*image.NRGBA) int {
+func NearDuplicates(images []*image.NRGBA) int { return len(SamePart(images)) }
+
+// SamePart returns the indices of the images that NearDuplicates counts.
+func SamePart(images []*image.NRGBA) map[int]bool {
 	thumbnails, duplicate := make([]thumbnail, len(images)), map[int]bool{}
 	for i, im := range images {
 		thumbnails[i] = newThumbnail(im)
@@ -27,7 +30,7 @@ func NearDuplicates(images []*image.NRGBA) int {
 			}
 		}
 	}
-	return len(duplicate)
+	return duplicate
 }
 
 // thumbnail is a grey image, shrunk and blurred so that a small shift changes it in proportion to its gradient.
@@ -37,7 +40,8 @@ type thumbnail struct {
 }
 
 func newThumbnail(im *image.NRGBA) thumbnail {
-	const window = 3 * cell
+	cell := max(int(math.Round(math.Sqrt(float64(im.Rect.Dx()*im.Rect.Dy()))/thumbnailSide)), 1)
+	window := 3 * cell
 	t := thumbnail{w: im.Rect.Dx()/cell - 2, h: im.Rect.Dy()/cell - 2}
 	t.pix = make([]float32, t.w*t.h)
 	for i := range t.pix {
@@ -48,7 +52,7 @@ func newThumbnail(im *image.NRGBA) thumbnail {
 				sum += int(row[4*x]) + int(row[4*x+1]) + int(row[4*x+2])
 			}
 		}
-		t.pix[i] = float32(sum) / (3 * window * window)
+		t.pix[i] = float32(sum) / float32(3*window*window)
 	}
 	return t
 }
@@ -85,6 +89,9 @@ func (t thumbnail) residual(other thumbnail, x, y int) float64 {
 		norm := dot(a, a) + 1e-9
 		for b := a + 1; b < len(v); b++ {
 			share := dot(a, b) / norm
+			if a == 1 && b == len(v)-1 { // a gain of 0 would turn any part into an empty fixture
+				share = min(max(share, -0.2), 0.2)
+			}
 			for i := range v[b] {
 				v[b][i] -= share * v[a][i]
 			}

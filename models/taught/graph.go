@@ -36,6 +36,7 @@ const minThreshold = 1e-4
 type Extractor struct {
 	Size Size
 	DINO *DINO // nil: grade standard
+	Mask Mask  // Graph has it; the caller of Features applies it
 }
 
 // Widths returns the number of features of a patch for each backbone, the small one first.
@@ -88,6 +89,7 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	}
 	b := &builder{}
 	features := e.extract(b)
+	e.Mask.prepend(b, e.Size)
 	var terms []string
 	for i, bank := range s.Banks {
 		nearest := b.reduce("ReduceMax", b.cosines(features[i], bank.Patches, e.Widths()[i]))

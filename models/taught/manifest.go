@@ -57,7 +57,7 @@ func (e Extractor) Manifest(good, defective int) []byte {
 		about, license = about+", grade fine", "the backbones are EfficientNet-lite0 and DINOv2-small, both Apache-2.0"
 	}
 	tensors := "{map: " + MapOutput + ", score: " + ScoreOutput + "}"
-	return fmt.Appendf(nil, manifestText, about, Input, e.Size.Width, e.Size.Height, shift, spread, tensors, license)
+	return fmt.Appendf(nil, manifestText, about, e.Mask.input(), e.Size.Width, e.Size.Height, shift, spread, tensors, license)
 }
 
 // TensorManifest lets a runtime open the graph of Features (3 channels) or Similarity (1 channel).

@@ -6,6 +6,8 @@ import { Help, LoginDialog, LogoutDialog, MissedDialog, Nodes, NoteDialog, WhoDi
 import { Footer } from './Footer.tsx'
 import type { Command } from './keys.ts'
 import { pictureOf, referenceOf, viewURL } from './node.ts'
+import { useRoute } from './products/hooks.ts'
+import { Products } from './products/Products.tsx'
 import { Queue } from './Queue.tsx'
 import { nextOpen } from './queue.ts'
 import { operator, setOperator, useSettings } from './settings.ts'
@@ -22,7 +24,7 @@ import { Why } from './Why.tsx'
 import type { Box } from './wire.ts'
 
 // These do not follow the view, which changes with each frame while a picture is moved.
-const StillQueue = memo(Queue), StillStrip = memo(Strip), StillWhy = memo(Why)
+const StillQueue = memo(Queue), StillStrip = memo(Strip), StillWhy = memo(Why), StillProducts = memo(Products)
 
 const asTaken: Layers = { boxes: true, heatmap: false, difference: false, reference: false, light: { brightness: 1, contrast: 1, invert: false, heat: 0.55 } }
 
@@ -34,11 +36,14 @@ export function App({ station }: { station: Station }) {
   // The author is the name that this tab shows, whatever another tab stores. A typed name ends with its shift.
   const who = me ? me.name || (operator() && name) : ''
   useEffect(() => station.setAuthor(who), [station, who])
+  const route = useRoute(), mayTeach = !!me && ['engineer', 'admin', 'local'].includes(me.role) && !me.lines.length
+  const teaching = mayTeach && route.startsWith('products')
   const [dialog, setDialog] = useState<'' | 'help' | 'nodes' | 'note' | 'who' | 'light'>('')
   const [layers, setLayers] = useState(asTaken)
   const [drawing, setDrawing] = useState(false) // the box of a missed defect
   const [missed, setMissed] = useState<{ on: string; box: Box }>()
-  const look = useLook(s.current, s.call)
+  const look = useLook(teaching ? undefined : s.current, s.call)
+  useEffect(() => { if (teaching) station.shown(s.scene, 'loading', performance.now()) }, [teaching]) // it must be seen anew
   const t = texts[settings.language]
   useEffect(() => station.start(), [station])
 
@@ -73,7 +78,7 @@ export function App({ station }: { station: Station }) {
   }
   const release = () => setLayers(l => (l.reference ? { ...l, reference: false } : l))
 
-  useKeys(station, { obey, release, cancel() { if (drawing) { setDrawing(false); station.tell(undefined) } } })
+  useKeys(station, !teaching, { obey, release, cancel() { if (drawing) { setDrawing(false); station.tell(undefined) } } })
 
   useEffect(() => setDrawing(false), [s.current?.id])
 
@@ -89,10 +94,10 @@ export function App({ station }: { station: Station }) {
   const close = () => setDialog('')
   return <StationContext value={shared}>
     {/* A click leaves the focus where it was, so that Space stays the reference's key. */}
-    <div className="page" onMouseDown={e => { if ((e.target as Element).closest('button')) e.preventDefault() }}>
-      <TopBar who={who} settings={settings} onWho={() => setDialog('who')} onNodes={() => setDialog('nodes')} />
-      <Banner />
-      <main>
+    <div className="page" onMouseDown={e => { if ((e.target as Element).closest('button, .tab')) e.preventDefault() }}>
+      <TopBar who={who} settings={settings} mayTeach={mayTeach} teaching={teaching} onWho={() => setDialog('who')} onNodes={() => setDialog('nodes')} />
+      <Banner teaching={teaching} />
+      {!teaching && <main>
         <StillQueue />
         {s.current ? <>
           <div className="middle">
@@ -103,8 +108,9 @@ export function App({ station }: { station: Station }) {
           </div>
           <StillWhy board={s.current} call={s.call} />
         </> : <div className="idle" role="status">{s.loading ? <p>{t.loading}</p> : <><h1>{t.idle}</h1><p>{t.idleNext}</p></>}</div>}
-      </main>
-      <Footer obey={obey} />
+      </main>}
+      {!teaching && <Footer obey={obey} />}
+      {mayTeach && <StillProducts route={teaching ? route : undefined} who={who} />}
     </div>
     {dialog === 'help' && <Help onClose={close} />}
     {dialog === 'nodes' && <Nodes onClose={close} />}

@@ -1,13 +1,13 @@
 import { useStation } from './context.ts'
 
 /** What is wrong and what to do about it: a node that is away or does not judge, others whose boards are not here, words that it refused. */
-export function Banner() {
+export function Banner({ teaching }: { teaching: boolean }) {
   const { t, s, station, language } = useStation()
   const lines = []
   if (s.awaySince) {
     const since = new Date(s.awaySince).toLocaleTimeString(language === 'zh' ? 'zh-CN' : 'en-GB')
     lines.push(<p key="away"><b>{t.awayLong(since)}</b> {t.awayNext} <button className="plain" onClick={() => station.retry()}>{t.tryAgain}</button></p>)
-  } else if (s.ready && !s.ready.ready) {
+  } else if (s.ready && !s.ready.ready && !teaching) { // no node judges before its first product
     lines.push(<p key="ready"><b>{t.notReadyLong}</b> {s.ready.reasons.join(' ')} {t.notReadyNext}</p>)
   }
   for (const who of new Set(s.ofOthers.map(o => o.operator))) {

@@ -1,14 +1,18 @@
 import { Moon, Sun } from 'lucide-react'
 import { useStation } from './context.ts'
 import { Logo } from './icons.tsx'
+import { useText } from './products/hooks.ts'
 import type { useSettings } from './settings.ts'
 
-export function TopBar({ who, settings, onWho, onNodes }: { who: string; settings: ReturnType<typeof useSettings>; onWho(): void; onNodes(): void }) {
-  const { t, s } = useStation()
+interface Props { who: string; settings: ReturnType<typeof useSettings>; mayTeach: boolean; teaching: boolean; onWho(): void; onNodes(): void }
+
+export function TopBar({ who, settings, mayTeach, teaching, onWho, onNodes }: Props) {
+  const { t, s } = useStation(), p = useText()
   const state = s.awaySince ? 'away' : s.ready && !s.ready.ready ? 'notReady' : 'live'
   return <header className="top">
     <span className="brand"><Logo />Assay</span>
-    <span className="tab">{t.title}<span className="count">{s.left}</span></span>
+    <a className="tab" href="#" aria-current={!teaching}>{t.title}<span className="count">{s.left}</span></a>
+    {mayTeach && <a className="tab" href="#products" aria-current={teaching}>{p.products}</a>}
     <span className="grow" />
     <button key={t[state]} className={`live ${state}`} title={t.nodes} onClick={onNodes}><i />{t[state]}</button>
     <button className="tool" onClick={settings.turnLanguage}>{t.language}</button>

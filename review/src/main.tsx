@@ -3,5 +3,6 @@ import { App } from './App.tsx'
 import { node } from './node.ts'
 import { Station } from './station.ts'
 import './style.css'
+import './products/style.css'
 
 createRoot(document.getElementById('page')!).render(<App station={new Station(node, localStorage, sessionStorage)} />)

@@ -29,8 +29,8 @@ const path = encodeURIComponent
 /** A node that takes longer than this counts as away. Milliseconds. */
 const patience = 30_000
 
-async function ask<T>(url: string, init?: RequestInit): Promise<T> {
-  const late = AbortSignal.timeout(patience)
+export async function ask<T>(url: string, init?: RequestInit, timeout = patience): Promise<T> {
+  const late = AbortSignal.timeout(timeout)
   const r = await fetch(url, { ...init, signal: init?.signal ? AbortSignal.any([late, init.signal]) : late })
   if (r.ok) return await r.json() as T
   const told = await r.json().catch(() => ({})) as { message?: string }

@@ -14,10 +14,11 @@ interface Handlers {
 const openDialog = () => document.querySelector('dialog:modal')
 
 /** Leads every key outside a text field through the scan filter, in dialogs too. */
-export function useKeys(station: Station, handlers: Handlers): void {
+export function useKeys(station: Station, enabled: boolean, handlers: Handlers): void {
   const latest = useRef(handlers)
   latest.current = handlers
   useEffect(() => {
+    if (!enabled) return // no key may decide on a part that is not on the screen
     const filter = new ScanFilter({
       scan(code) { if (!openDialog()) void station.open(code) },
       ignored: () => station.tell('tooFast'),
@@ -50,5 +51,5 @@ export function useKeys(station: Station, handlers: Handlers): void {
     addEventListener('keyup', up)
     addEventListener('blur', release)
     return () => { removeEventListener('keydown', down); removeEventListener('keyup', up); removeEventListener('blur', release) }
-  }, [station])
+  }, [station, enabled])
 }

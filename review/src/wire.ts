@@ -53,3 +53,28 @@ export interface Member { name: string; version: string; draining: boolean; load
 
 /** differences: recipes and models that are not the same on all nodes. */
 export interface ListMembers { members: Member[]; warnings: string[]; differences: string[] }
+
+export interface FrameCounts { good: number; defective: number }
+
+export interface VersionScore { falseCalls: number; missed: number; found: number; passedCalled: number; callRate: number }
+
+export interface LearningReport {
+  outcome: 'better' | 'corrected' | 'not_better' | 'loses_defects' | 'too_few'
+  base: string; version: string; operators: string[]; added: FrameCounts; retracted: number; disputed: number; unusable: number
+  heldOut: FrameCounts; confirmed: number; passed: number; active: VersionScore; candidate: VersionScore; lost: string[]
+}
+
+export interface Product {
+  model: { name: string; version: string }
+  recipes: string[]; images: number; auto: boolean; newDecisions: FrameCounts; retracted: number
+  proposal: LearningReport | null; lastAuto: string
+}
+
+export interface ListProducts { products: Product[]; cannotCreate: string }
+
+export interface ScreenedImage {
+  name: string; learned: boolean; score: number; detail: string; heat: number[]; heatWidth: number
+  warnings: ('unusable' | 'outlier' | 'would_pass' | 'same_part' | 'other_light' | 'another_size')[]
+}
+
+export interface CreatedProduct { recipe: string; images: ScreenedImage[]; notes: string[] }

@@ -28,6 +28,12 @@ const (
 	BlockedBore  Defect = "blocked bore"
 )
 
+// What is no defect of a cover.
+const (
+	Stamped Defect = "good, stamped" // a second supplier's ink stamp
+	Absent  Defect = "empty belt"
+)
+
 // Defects lists all that can be wrong.
 func Defects() []Defect { return []Defect{MissingBolt, MissingPlate, BrokenRim, BlockedBore} }
 
@@ -44,6 +50,10 @@ func Draw(number int, d Defect) (*image.NRGBA, error) {
 	where := r.IntN(len(c.bolts))
 	switch d {
 	case Good:
+	case Stamped:
+		c.stamped = true
+	case Absent:
+		c.x = -Side
 	case MissingBolt:
 		c.missing = where
 	case MissingPlate:
@@ -75,6 +85,7 @@ type cover struct {
 	missing           int        // bolt; -1: none
 	chip              float64    // where the rim is broken off; -1: nowhere
 	bare, blocked     bool
+	stamped           bool
 }
 
 type rgb struct{ r, g, b float64 }
@@ -124,6 +135,9 @@ func (c cover) at(px, py float64) rgb {
 	if !c.bare {
 		v = v.over(rgb{214, 178, 52}, min(44-math.Abs(x), 13-math.Abs(y-82)))
 		v = v.over(rgb{40, 36, 30}, min(34-math.Abs(x), 2-math.Abs(math.Abs(y-82)-5)))
+	}
+	if c.stamped {
+		v = v.over(rgb{60, 90, 170}, 3-math.Abs(math.Hypot(x, y+88)-16))
 	}
 	if math.Abs(far-boltRing) <= washer+1 {
 		nearest := int(math.Round(angle/(math.Pi/3))+6) % 6

@@ -30,6 +30,7 @@ type CameraFlags struct {
 	Line, Station, Camera string
 	Recipe                string
 	Budget                time.Duration
+	NewProduct            bool // the node need not have the recipe yet
 	verbose               bool
 	ConnectTimeout        time.Duration // how long to wait for a node that takes frames; 0: connectWait
 }
@@ -85,6 +86,7 @@ func (a *App) OpenStream(ctx context.Context, flags CameraFlags, tune func(*came
 		why = fmt.Errorf("%w: the node does not have %q; it has: %s", inspection.ErrUnknownRecipe, cfg.Recipe, Dash(strings.Join(there, ", ")))
 	}
 	switch {
+	case err == nil && flags.NewProduct:
 	case errors.Is(why, inspection.ErrUnknownRecipe), err != nil && why != nil:
 		_ = CloseStream(ctx, s, 0)
 		return nil, why

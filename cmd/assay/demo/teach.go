@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"image/png"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/camera/synthetic/parts"
@@ -18,158 +19,164 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// The demo of a taught model: how many good covers it learns from, and how many of each kind come past its camera
-// afterwards.
-const (
-	coversToLearn = 20
-	goodCovers    = 16
-	coversOfAKind = 4
-)
+const coversToLearn = 20
 
-// demoTeach draws good covers, has them taught, and shows the verdicts on new ones.
-func (a *app) demoTeach(ctx context.Context, d demoRun) error {
-	dir := d.dir
-	good, fresh := filepath.Join(dir, "good-covers"), filepath.Join(dir, "new-covers")
-	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", dir)
-	if err := drawCovers(good, 0, parts.Good, coversToLearn); err != nil {
-		return err
+// coverLot is 40 covers: 12 defective and 28 good, of which 8 have a stamp that the first 20 lack.
+type coverLot struct {
+	dir   string
+	truth map[string]parts.Defect // by serial
+}
+
+func drawLot(dir string, first int) (coverLot, error) {
+	kinds := slices.Concat(slices.Repeat([]parts.Defect{parts.Good}, 20), slices.Repeat([]parts.Defect{parts.Stamped}, 8),
+		slices.Repeat(parts.Defects(), 3))
+	lot := coverLot{dir, map[string]parts.Defect{}}
+	for i, kind := range kinds {
+		lot.truth[parts.Serial(first+i)] = kind
 	}
-	truth := map[string]parts.Defect{}
-	next := coversToLearn
-	for _, d := range append([]parts.Defect{parts.Good}, parts.Defects()...) {
-		n := coversOfAKind
-		if d == parts.Good {
-			n = goodCovers
-		}
-		if err := drawCovers(fresh, next, d, n); err != nil {
-			return err
-		}
-		for i := range n {
-			truth[coverName(next+i)] = d
-		}
-		next += n
+	return lot, parts.Write(dir, first, kinds)
+}
+
+func (l coverLot) defective(serial string) bool {
+	return slices.Contains(parts.Defects(), l.truth[serial])
+}
+
+// lotScore is how one version judged a lot.
+type lotScore struct {
+	good, falseCalls, defective, found int
+	called                             map[string]inspection.ResultID // by serial
+}
+
+// demoTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
+func (a *app) demoTeach(ctx context.Context, d demoRun) error {
+	good, models := filepath.Join(d.dir, "good-covers"), filepath.Join(d.dir, "models")
+	fmt.Fprintf(a.Out, "Drawing pump covers into %s ...\n", d.dir)
+	if err := parts.Write(good, 0, slices.Repeat([]parts.Defect{parts.Good}, coversToLearn)); err != nil {
+		return err
 	}
 	program, err := siblingProgram("assayd")
 	if err != nil {
 		return err
 	}
-	models, recipes := filepath.Join(dir, "models"), filepath.Join(dir, "recipes")
-	train := exec.CommandContext(ctx, program, "teach", "--name", "cover", "--models", models, "--recipes", recipes, good)
-	train.Stdout, train.Stderr = os.Stdout, os.Stderr
-	fmt.Fprintf(a.Out, "$ assayd teach --name cover good-covers/\n")
-	if err := train.Run(); err != nil {
+	assayd := func(shown string, more ...string) error {
+		fmt.Fprintf(a.Out, "\n$ assayd %s\n", shown)
+		cmd := exec.CommandContext(ctx, program, append(strings.Fields(shown), more...)...)
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		return cmd.Run()
+	}
+	if err := assayd("teach --name cover", "--models", models, "--recipes", filepath.Join(d.dir, "recipes"), good); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
-	node, err := childnode.Start(ctx, program, dir, reportWaiting, "models.dir="+models)
+	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, "models.dir="+models, "inference.measure=0s")
 	if err != nil {
 		return err
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
-	fmt.Fprintf(a.Out, "\nA node is up at %s with that model, and %d new covers come past its camera.\n\n", node.GRPC, len(truth))
-	called := filepath.Join(dir, "called-covers")
-	verdict, err := a.streamCovers(ctx, fresh, called, truth)
-	if err != nil {
+	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
+	if err := a.improveCovers(ctx, d.dir, func() error {
+		return assayd("learn cover --activate", "--set", "node.data_dir="+filepath.Join(d.dir, "data"), "--set", "listen.grpc="+node.GRPC)
+	}); err != nil {
 		return err
 	}
 	if d.kept {
-		fmt.Fprintf(a.Out, "The annotated images of called covers are in %s.\n", called)
+		fmt.Fprintf(a.Out, "%s shows what version 2 called.\n", filepath.Join(d.dir, "called-covers"))
 	}
 	if d.stay == 0 {
-		a.afterwards("demo --teach", dir, d.kept, "models.dir="+models)
-		return verdict
+		a.afterwards("demo --teach", d.dir, d.kept, "models.dir="+models)
+		return nil
 	}
-	a.whereNext(node, dir, "cover")
+	a.whereNext(node, d.dir, "cover")
 	wait(ctx, d.stay)
-	return verdict
-}
-
-// coverName is the serial of a cover.
-func coverName(number int) string { return fmt.Sprintf("cover-%03d", number) }
-
-// drawCovers writes n covers into a folder, those from the number first on.
-func drawCovers(dir string, first int, d parts.Defect, n int) error {
-	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return fmt.Errorf("draw covers: %w", err)
-	}
-	for i := range n {
-		img, err := parts.Draw(first+i, d)
-		if err != nil {
-			return err
-		}
-		f, err := os.Create(filepath.Join(dir, coverName(first+i)+".png"))
-		if err == nil {
-			err = png.Encode(f, img)
-		}
-		if err == nil {
-			err = f.Close()
-		}
-		if err != nil {
-			return fmt.Errorf("draw covers: %w", err)
-		}
-	}
 	return nil
 }
 
-// streamCovers shows the verdict on each cover beside the truth, and draws the called ones into the folder drawn. The
-// check fails if a defective one passed or most good ones did not.
-func (a *app) streamCovers(ctx context.Context, dir, drawn string, truth map[string]parts.Defect) (failedCheck, err error) {
-	source, err := camera.NewFolder(camera.FolderConfig{Dir: dir})
+func (a *app) improveCovers(ctx context.Context, dir string, learn func() error) error {
+	first, err := drawLot(filepath.Join(dir, "lot-1"), 100)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if err := a.reviewCovers(ctx, first); err != nil {
+		return err
+	}
+	second, err := drawLot(filepath.Join(dir, "lot-2"), 200)
+	if err != nil {
+		return err
+	}
+	before, err := a.streamCovers(ctx, second, true) // simulated, so that learning does not see this lot
+	if err != nil {
+		return err
+	}
+	if err := learn(); err != nil {
+		return fmt.Errorf("assayd learn: %w", err)
+	}
+	after, err := a.streamCovers(ctx, second, false)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(a.Out, "\nAnother 40 covers, which had no part in learning or in that comparison:\n\n%18sVERSION 1   VERSION 2\n", "")
+	const row = "%-18s%2d of %d    %2d of %d\n"
+	fmt.Fprintf(a.Out, row, "false calls", before.falseCalls, before.good, after.falseCalls, after.good)
+	fmt.Fprintf(a.Out, row+"\n", "defects found", before.found, before.defective, after.found, after.defective)
+	if after.found < after.defective || after.falseCalls >= before.falseCalls {
+		return &cli.CheckError{Reason: "version 2 passes a defective cover, or has no fewer false calls"}
+	}
+	return a.drawCalled(ctx, after.called, filepath.Join(dir, "called-covers"))
+}
+
+// reviewCovers inspects a lot, and plays the operator who decides on the called covers.
+func (a *app) reviewCovers(ctx context.Context, lot coverLot) error {
+	score, err := a.streamCovers(ctx, lot, false)
+	if err != nil {
+		return err
+	}
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for serial, id := range score.called {
+		kind := inspection.JudgedGood
+		if lot.defective(serial) {
+			kind = inspection.JudgedBad
+		}
+		req := &assayv1.DisposeRequest{Id: string(id), Operator: "Li Na", Words: []*assayv1.Word{{Id: "demo", Kind: string(kind)}}}
+		if _, err := assayv1.NewResultServiceClient(conn).Dispose(ctx, req); err != nil {
+			return a.Explain("record a decision", err)
+		}
+	}
+	fmt.Fprintf(a.Out, "It calls %d of %d defective covers, and %d of %d good ones: some have a stamp that it has never seen.\n"+
+		"The operator Li Na decides on these %d.\n", score.found, score.defective, score.falseCalls, score.good, len(score.called))
+	return nil
+}
+
+func (a *app) streamCovers(ctx context.Context, lot coverLot, simulated bool) (lotScore, error) {
+	score := lotScore{called: map[string]inspection.ResultID{}}
+	source, err := camera.NewFolder(camera.FolderConfig{Dir: lot.dir})
+	if err != nil {
+		return score, err
 	}
 	defer source.Close()
-	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "covers", Camera: "cam-1", Recipe: "cover", ConnectTimeout: frameTimeout}, func(c *camera.StreamConfig) {
-		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
-	})
+	flags := cli.CameraFlags{Line: "demo", Station: "covers", Camera: "cam-1", Recipe: "cover", ConnectTimeout: frameTimeout}
+	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) { c.MaxFrames = runtime.GOMAXPROCS(0) + 1 })
 	if err != nil {
-		return nil, err
+		return score, err
 	}
-	rows := a.NewGrid(cli.Column{Name: "SERIAL", Width: 11}, cli.Column{Name: "VERDICT", Width: 12}, cli.Column{Name: "SCORE", Width: 6}, cli.Column{Name: "TRUTH", Width: cli.LastColumn})
-	if err := rows.Header(); err != nil {
-		return nil, err
-	}
-	sum, called := cli.NewTally(), map[string]inspection.ResultID{}
-	passed, falsely, defective, good := 0, 0, 0, 0
-	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout}, func(_ camera.Shot, o camera.Outcome) error {
-		sum.Add(o)
-		is := truth[o.Frame.Serial]
-		score := ""
-		if o.Answer != nil && len(o.Answer.Judgement.Defects) > 0 {
-			score = fmt.Sprintf("%.2f", o.Answer.Judgement.Defects[0].Score)
+	err = s.Run(ctx, cli.Stamped{Source: source, Budget: frameTimeout, Simulated: simulated}, func(_ camera.Shot, o camera.Outcome) error {
+		if !cli.ByModel(o) {
+			return &cli.CheckError{Reason: "no model judged " + o.Frame.Serial}
 		}
-		if cli.ByModel(o) {
-			pass := o.Verdict == inspection.Pass
-			if !pass {
-				called[o.Frame.Serial] = o.Answer.ID
-			}
-			switch {
-			case is == parts.Good:
-				good++
-				if !pass {
-					falsely++
-				}
-			default:
-				defective++
-				if pass {
-					passed++
-				}
-			}
+		all, called := &score.good, &score.falseCalls
+		if lot.defective(o.Frame.Serial) {
+			all, called = &score.defective, &score.found
 		}
-		return rows.Row(o.Frame.Serial, o.Verdict.String(), score, string(is))
+		if *all++; o.Verdict != inspection.Pass {
+			*called++
+			score.called[o.Frame.Serial] = o.Answer.ID
+		}
+		return nil
 	})
-	if err := errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)); err != nil {
-		return nil, err
-	}
-	sum.Finish()
-	fmt.Fprintf(a.Out, "\n%s\n%d of %d defective covers were held back, %d of %d good ones too.\n", sum, defective-passed, defective, falsely, good)
-	if err := a.drawCalled(ctx, called, drawn); err != nil {
-		return nil, err
-	}
-	if passed > 0 || 2*falsely > good {
-		return &cli.CheckError{Reason: fmt.Sprintf("%d defective covers passed, and %d of %d good ones did not", passed, falsely, good)}, nil
-	}
-	return sum.Check(), nil
+	return score, errors.Join(err, cli.CloseStream(ctx, s, frameTimeout))
 }
 
 // drawCalled draws what was called on each cover, as `results --picture` does.

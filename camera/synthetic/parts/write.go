@@ -1,0 +1,40 @@
+package parts
+
+import (
+	"bytes"
+	"fmt"
+	"image/jpeg"
+	"os"
+	"path/filepath"
+)
+
+// Serial is the serial of the cover with a number.
+func Serial(number int) string { return fmt.Sprintf("cover-%03d", number) }
+
+// JPEG draws a cover as a camera would send it.
+func JPEG(number int, d Defect) ([]byte, error) {
+	im, err := Draw(number, d)
+	if err != nil {
+		return nil, err
+	}
+	var b bytes.Buffer
+	err = jpeg.Encode(&b, im, &jpeg.Options{Quality: 92})
+	return b.Bytes(), err
+}
+
+// Write draws one cover for each of kinds into dir, as SERIAL.jpg, numbered from first.
+func Write(dir string, first int, kinds []Defect) error {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return fmt.Errorf("draw covers: %w", err)
+	}
+	for i, d := range kinds {
+		data, err := JPEG(first+i, d)
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, Serial(first+i)+".jpg"), data, 0o600)
+		}
+		if err != nil {
+			return fmt.Errorf("draw covers: %w", err)
+		}
+	}
+	return nil
+}

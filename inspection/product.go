@@ -1,0 +1,126 @@
+package inspection
+
+import "slices"
+
+// Product is a taught model that judges on a node, with what operators have decided since it was made.
+type Product struct {
+	Model   ModelRef // the active version
+	Recipes []string // that follow the active version
+	Images  int      // training images
+	Auto    bool     // every recipe says learn: auto
+	// NewGood and NewDefective count decided frames that the active version was neither trained nor compared on.
+	NewGood, NewDefective int
+	Retracted             int             // training images whose decision no longer stands
+	Proposal              *LearningReport // a version that waits for activation; nil: none
+	LastAuto              string          // why automatic learning activated nothing the last time
+}
+
+// LearningOutcome says whether learning made a version, or why not.
+type LearningOutcome string
+
+// The outcomes. Only the first two leave a version in the repository.
+const (
+	OutcomeBetter       LearningOutcome = "better"
+	OutcomeCorrected    LearningOutcome = "corrected" // not better, but free of images whose decision was retracted
+	OutcomeNotBetter    LearningOutcome = "not_better"
+	OutcomeLosesDefects LearningOutcome = "loses_defects"
+	OutcomeTooFew       LearningOutcome = "too_few"
+)
+
+// Proposed reports whether the candidate may be activated.
+func (o LearningOutcome) Proposed() bool { return o == OutcomeBetter || o == OutcomeCorrected }
+
+// LearningReport describes one attempt to learn from operator decisions.
+type LearningReport struct {
+	Outcome    LearningOutcome `yaml:"outcome"`
+	Base       string          `yaml:"base"`      // the version that was active
+	Version    string          `yaml:"version"`   // the new one; empty unless it is proposed
+	Operators  []string        `yaml:"operators"` // whose decisions were added
+	Added      FrameCounts     `yaml:"added"`     // to the training images
+	Retracted  int             `yaml:"retracted"` // training images removed because their decision no longer stands
+	Disputed   int             `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
+	Unusable   int             `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
+	HeldOut    FrameCounts     `yaml:"held_out"`  // decided frames of parts that neither version was trained on
+	Confirmed  int             `yaml:"confirmed"` // all defective frames that were judged, held out or not
+	Passed     int             `yaml:"passed"`    // sampled frames that passed and that nobody looked at
+	Active     VersionScore    `yaml:"active"`
+	Candidate  VersionScore    `yaml:"candidate"`
+	LostFrames []ResultID      `yaml:"lost,omitempty"` // defective frames that only the candidate passes
+}
+
+// FrameCounts counts frames by their operator's decision.
+type FrameCounts struct {
+	Good      int `yaml:"good"`
+	Defective int `yaml:"defective"`
+}
+
+// VersionScore is how one version judged the frames of a LearningReport.
+type VersionScore struct {
+	FalseCalls   int `yaml:"false_calls"`   // of HeldOut.Good
+	Missed       int `yaml:"missed"`        // of HeldOut.Defective
+	Found        int `yaml:"found"`         // of Confirmed
+	PassedCalled int `yaml:"passed_called"` // of Passed
+	// CallRate estimates the share, 0..1, of the line's frames that are called without a confirmed defect.
+	CallRate float64 `yaml:"call_rate"`
+}
+
+// NewProduct asks for a model and a recipe from images of good parts.
+type NewProduct struct {
+	Name           string
+	Grade          string // standard or fine; empty: standard
+	Files          []ImageFile
+	Results        []ResultID // recorded frames, taken after Files
+	Ignore         []Box      // px of the frame
+	DryRun         bool       // only screen the images
+	AcceptWarnings bool
+	By, Peer       string // who asks, and from which address
+}
+
+// ImageFile is an uploaded JPEG or PNG. Read may be called more than once.
+type ImageFile struct {
+	Name string
+	Read func() ([]byte, error)
+}
+
+// ImageWarning is a reason to look at a training image.
+type ImageWarning string
+
+// The warnings.
+const (
+	WarnUnusable    ImageWarning = "unusable"     // unreadable, blank or a copy; left out
+	WarnOutlier     ImageWarning = "outlier"      // unlike the others, as an empty fixture is; left out
+	WarnWouldPass   ImageWarning = "would_pass"   // an outlier that the model does not call
+	WarnSamePart    ImageWarning = "same_part"    // seems to show the same part as another image
+	WarnOtherLight  ImageWarning = "other_light"  // brightness or colour differs from most images
+	WarnAnotherSize ImageWarning = "another_size" // than most images
+)
+
+// ScreenedImage is a training image held against the others.
+type ScreenedImage struct {
+	Name      string
+	Learned   bool
+	Score     float64 // 0..1; from 0.5 it would be called
+	Warnings  []ImageWarning
+	Detail    string    // why it is unusable
+	Heat      []float32 // scores over the whole image, row by row
+	HeatWidth int
+}
+
+// TaughtProduct answers NewProduct.
+type TaughtProduct struct {
+	Model  ModelRef        // zero after a dry run
+	Recipe string          // its YAML
+	Images []ScreenedImage // in the order of the request
+	Notes  []string        // what is left to do
+}
+
+// Excludes reports whether the recipe takes only frames of one size, and calls nothing within a box in any view.
+func (r *Recipe) Excludes(frame Size, b Box) bool {
+	for _, size := range r.Image.Size {
+		if size != frame {
+			return false
+		}
+	}
+	return len(r.Image.Size) > 0 &&
+		slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Exclude && g.View == "" && g.covers(b) })
+}

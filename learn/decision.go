@@ -1,0 +1,126 @@
+package learn
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// label is what the standing dispositions make of a frame.
+type label uint8
+
+const (
+	undecided label = iota
+	good
+	defective
+	disputed // it passes, but a disposition on the frame or its part says that it is defective
+)
+
+// frame is a result, reduced to what learning needs.
+type frame struct {
+	id           inspection.ResultID
+	recipe, view string
+	label        label
+	called       bool // its first verdict was not PASS
+	usable       bool
+	operators    []string
+	part         []string         // see models.TrainingImage.Part
+	boxes        []inspection.Box // of confirmed and missed defects
+}
+
+// newFrame labels a result. noRead lists further serials that identify nothing.
+func newFrame(r inspection.Result, noRead []string) frame {
+	f := frame{id: r.ID, recipe: r.Frame.Recipe, view: r.Frame.View, called: r.Primary().Verdict != inspection.Pass}
+	f.part = partKeys(r, noRead)
+	bad := false
+	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
+		f.operators = append(f.operators, d.Operator)
+		bad = bad || d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
+	}
+	f.operators = distinct(f.operators)
+	f.usable = r.Image.State == inspection.ImageKept || r.Image.State == inspection.ImagePending
+	switch e := r.Effective; {
+	case bad && e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
+		f.label, f.boxes = defective, defectBoxes(r)
+	case bad:
+		f.label = disputed
+	case len(f.operators) > 0 && e.Verdict == inspection.Pass:
+		f.label = good
+		// Where the recipe refused the image, the operator vouched for the part, and the image may show anything.
+		f.usable = f.usable && r.Primary().Source == inspection.SourceModel
+	}
+	return f
+}
+
+// defectBoxes returns the missed defects, and the called ones that somebody confirmed and nobody cleared.
+func defectBoxes(r inspection.Result) (boxes []inspection.Box) {
+	standing := inspection.ActiveDispositions(r.Dispositions)
+	for i, j := range r.Judgements {
+		for _, defect := range j.Defects {
+			said := func(kind inspection.DispositionKind) bool {
+				return slices.ContainsFunc(standing, func(d inspection.Disposition) bool {
+					return d.Kind == kind && d.Judgement == i && d.DefectID == defect.ID
+				})
+			}
+			if said(inspection.RealDefect) && !said(inspection.FalseCall) {
+				boxes = append(boxes, defect.Box)
+			}
+		}
+	}
+	for _, d := range standing {
+		if d.Kind == inspection.Escape && d.Box != (inspection.Box{}) {
+			boxes = append(boxes, d.Box)
+		}
+	}
+	return boxes
+}
+
+func partKeys(r inspection.Result, noRead []string) (keys []string) {
+	if s := r.Frame.Serial; !inspection.IsNoRead(s, noRead) {
+		keys = append(keys, partKey([]byte("serial "+s)))
+	}
+	if k := r.Frame.Key; r.Frame.RunID != "" {
+		keys = append(keys, partKey([]byte("run "+k.Line+"\n"+k.Station+"\n"+r.Frame.RunID)))
+	}
+	if len(r.Image.SHA256) >= partKeyLength {
+		keys = append(keys, r.Image.SHA256[:partKeyLength])
+	}
+	return keys
+}
+
+const partKeyLength = 16
+
+// partKey is a hash because every line may read a manifest.
+func partKey(b []byte) string {
+	sum := sha256.Sum256(b)
+	return hex.EncodeToString(sum[:])[:partKeyLength]
+}
+
+func (f frame) origin() models.TrainingImage {
+	return models.TrainingImage{Result: f.id, Operators: f.operators, Part: f.part, Defects: models.CornersOf(f.boxes)}
+}
+
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+// parts groups result ids and part keys that belong to one physical part (union-find).
+type parts map[string]string
+
+func (p parts) find(key string) string {
+	for p[key] != "" {
+		key = p[key]
+	}
+	return key
+}
+
+// join returns the group of a frame or image. It is final once all have been joined.
+func (p parts) join(id string, keys []string) string {
+	for _, key := range keys {
+		if a, b := p.find(id), p.find(key); a != b {
+			p[a] = b
+		}
+	}
+	return p.find(id)
+}

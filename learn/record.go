@@ -1,0 +1,118 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	maxDecisions  = 1000 // read for each recipe and verdict
+	recentFrames  = 500  // of each recipe, for the control
+	controlFrames = 60
+	pendingWait   = time.Minute // for an image that is still being written
+	pollInterval  = 100 * time.Millisecond
+)
+
+// decisions returns a product's decided frames and the frames behind training images, the oldest first.
+func (s *Service) decisions(ctx context.Context, p product, t models.Training) ([]frame, error) {
+	byID := map[inspection.ResultID]inspection.Result{}
+	for recipe := range p.recipes {
+		for _, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
+			results, err := s.deps.Results.Decided(ctx, recipe, v, maxDecisions)
+			if err != nil {
+				return nil, err
+			}
+			for _, r := range results {
+				byID[r.ID] = r
+			}
+		}
+	}
+	for _, im := range t.Images {
+		if _, known := byID[im.Result]; known || im.Result == "" {
+			continue
+		}
+		if r, err := s.deps.Results.Get(ctx, im.Result); err == nil {
+			byID[r.ID] = r
+		} else if !errors.Is(err, inspection.ErrNotFound) {
+			return nil, err
+		}
+	}
+	var frames []frame
+	byNumber := func(a, b inspection.Result) int { return cmp.Compare(a.Number, b.Number) }
+	for _, r := range slices.SortedFunc(maps.Values(byID), byNumber) {
+		frames = append(frames, newFrame(r, s.deps.NoRead))
+	}
+	return frames, nil
+}
+
+// control samples the frames that the active version judged recently.
+func (s *Service) control(ctx context.Context, p product, pl *plan) (c control, err error) {
+	var passed []frame
+	all, called := 0, 0
+	for _, recipe := range slices.Sorted(maps.Keys(p.recipes)) {
+		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Limit: recentFrames})
+		if err != nil {
+			return c, err
+		}
+		for _, r := range page.Results {
+			f, j := newFrame(r, s.deps.NoRead), r.Primary()
+			if j.Source != inspection.SourceModel || j.Model != p.model.Ref || f.label == defective {
+				continue
+			}
+			all++
+			trained := slices.ContainsFunc(f.part, func(key string) bool { return pl.trained[pl.parts.find(key)] })
+			if f.called {
+				called++
+			} else if f.label == undecided && f.usable && !trained {
+				passed = append(passed, f)
+			}
+		}
+	}
+	n := min(len(passed), controlFrames)
+	for i := range n {
+		c.passed = append(c.passed, passed[i*len(passed)/n])
+	}
+	c.callRate = float64(called) / float64(max(all, 1))
+	return c, nil
+}
+
+// image is the worker.Source of recorded frames. An image on a node that is away is an error and no gap: it may show
+// the one defect that a candidate passes.
+func (s *Service) image(ctx context.Context, id string) (inspection.Image, error) {
+	for start := time.Now(); time.Since(start) < pendingWait; {
+		content, info, err := s.deps.Images.Open(ctx, inspection.ResultID(id))
+		if err == nil {
+			data, err := io.ReadAll(content)
+			im := inspection.Image{Format: info.Format, Data: inspection.NewBuffer(nil, data)}
+			if im.Format == inspection.FormatRaw {
+				im.PixelFormat, im.Width, im.Height, im.Stride = info.PixelFormat, info.Width, info.Height, info.Stride
+			}
+			return im, errors.Join(err, content.Close())
+		}
+		if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImagePending || info.Size == 0 {
+			return inspection.Image{}, err
+		}
+		if err := pause(ctx, pollInterval); err != nil {
+			return inspection.Image{}, err
+		}
+	}
+	return inspection.Image{}, fmt.Errorf("%w: the image of result %s is not stored yet: try again", inspection.ErrNotReady, id)
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,26 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+)
+
+// executable is the running program, even after an upgrade has replaced its file.
+func executable() string { return "/proc/self/exe" }
+
+// startInBackground starts a process that yields the CPU to the node, and is killed first if memory runs out.
+func startInBackground(cmd *exec.Cmd) error {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	// Priorities are per thread, and the group covers all that the child has started by now.
+	if err := syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, 19); err != nil {
+		return errors.Join(err, cmd.Process.Kill(), cmd.Wait())
+	}
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", cmd.Process.Pid), []byte("1000"), 0) // a sandbox may refuse
+	return nil
+}

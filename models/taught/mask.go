@@ -1,0 +1,55 @@
+package taught
+
+import (
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// unmaskedInput takes the place of Input in a model with a Mask.
+const unmaskedInput = "frame"
+
+// Mask is [height, width] of the input: 0 for a pixel that the model sees as mid-grey, else 1. nil ignores nothing.
+type Mask []float32
+
+// NewMask ignores the input pixels that lie wholly within a box. Boxes are in px of the frame, and within it.
+func NewMask(s Size, frame inspection.Size, boxes []inspection.Box) Mask {
+	m := slices.Repeat(Mask{1}, s.Width*s.Height)
+	sx, sy := float64(s.Width)/float64(frame.Width), float64(s.Height)/float64(frame.Height)
+	const rounding = 1e-9
+	for _, b := range boxes {
+		for y := int(math.Ceil(b.Y1 * sy)); y < int(b.Y2*sy+rounding); y++ {
+			for x := int(math.Ceil(b.X1 * sx)); x < int(b.X2*sx+rounding); x++ {
+				m[y*s.Width+x] = 0
+			}
+		}
+	}
+	return m
+}
+
+// Apply does to the result of Tensor, in place, what the model's graph does to its input.
+func (m Mask) Apply(tensor []float32) []float32 {
+	if m != nil {
+		for i := range tensor {
+			tensor[i] *= m[i%len(m)]
+		}
+	}
+	return tensor
+}
+
+func (m Mask) input() string {
+	if m == nil {
+		return Input
+	}
+	return unmaskedInput
+}
+
+// prepend puts the mask before the backbones.
+func (m Mask) prepend(b *builder, s Size) {
+	if m != nil {
+		b.Inputs[0].Name = unmaskedInput
+		b.First = []onnx.Node{{Op: "Mul", Inputs: []string{unmaskedInput, b.floats(m, s.Height, s.Width)}, Outputs: []string{Input}}}
+	}
+}

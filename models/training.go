@@ -1,0 +1,163 @@
+package models
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// MaxTrainingImages bounds the training images of a version.
+const MaxTrainingImages = 1500
+
+// Training records what a taught version was made from, and by whom. The next version starts from it.
+type Training struct {
+	By string `yaml:"by,omitempty"` // who asked a node for the version; left out: it was made by `assayd teach`
+	At string `yaml:"at,omitempty"` // RFC 3339
+	// Ignore lists the boxes that the graph blanks out, in px of a frame of FrameSize (width, height).
+	Ignore    []Corners `yaml:"ignore,omitempty,flow"`
+	FrameSize []int     `yaml:"frame_size,omitempty,flow"`
+	// BaseDigest is the digest of Comparison.Base.
+	BaseDigest string                     `yaml:"base_digest,omitempty"`
+	Comparison *inspection.LearningReport `yaml:"comparison,omitempty"`
+	// Considered lists the decided frames that were known and are no training images. All others are new.
+	Considered []inspection.ResultID `yaml:"considered,omitempty,flow"`
+	Images     []TrainingImage       `yaml:"images"`
+}
+
+// TrainingImage is one image of a Training, at the size of the model's input.
+type TrainingImage struct {
+	File      string              `yaml:"file"`
+	Result    inspection.ResultID `yaml:"result,omitempty"`         // the frame that it came from
+	Operators []string            `yaml:"operators,omitempty,flow"` // who decided on that frame
+	// Part holds hashes of serial, run and image bytes. Frames that share one are never held out against this version.
+	Part    []string  `yaml:"part,omitempty,flow"`
+	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; left out: the part is good
+}
+
+// Corners is a box in a manifest: x1, y1, x2, y2.
+type Corners []float64
+
+// Boxes converts the corners of a valid manifest.
+func Boxes(all []Corners) (out []inspection.Box) {
+	for _, c := range all {
+		out = append(out, inspection.Box{X1: c[0], Y1: c[1], X2: c[2], Y2: c[3]})
+	}
+	return out
+}
+
+// CornersOf is the inverse of Boxes.
+func CornersOf(all []inspection.Box) (out []Corners) {
+	for _, b := range all {
+		out = append(out, Corners{b.X1, b.Y1, b.X2, b.Y2})
+	}
+	return out
+}
+
+// Frame returns FrameSize, or zero where it is left out.
+func (t Training) Frame() inspection.Size {
+	if len(t.FrameSize) != 2 {
+		return inspection.Size{}
+	}
+	return inspection.Size{Width: t.FrameSize[0], Height: t.FrameSize[1]}
+}
+
+// WithTraining returns the text of a manifest with t in place of its training section.
+func WithTraining(manifest []byte, t Training) ([]byte, error) {
+	var doc yaml.Node
+	if err := doc.Encode(map[string]Training{"training": t}); err != nil {
+		return nil, err
+	}
+	quoteUnstated(&doc)
+	out := bytes.NewBuffer(append(bytes.TrimRight(Without(manifest, "training"), "\n"), "\n\n"...))
+	enc := yaml.NewEncoder(out)
+	enc.SetIndent(2)
+	err := errors.Join(enc.Encode(&doc), enc.Close())
+	return out.Bytes(), err
+}
+
+// quoteUnstated keeps an operator whom the MES calls UNKNOWN from making the manifest invalid.
+func quoteUnstated(n *yaml.Node) {
+	if n.Value == Unstated {
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	for _, child := range n.Content {
+		quoteUnstated(child)
+	}
+}
+
+func (d *document) validateTraining(t Training) {
+	boxes := func(field string, all []Corners) {
+		for _, c := range all {
+			if len(c) != 4 || !(c[0] < c[2] && c[1] < c[3]) {
+				d.errorf(field, "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2", c)
+			}
+		}
+	}
+	boxes("training.ignore", t.Ignore)
+	if f := t.Frame(); len(t.Ignore) > 0 && min(f.Width, f.Height) < 1 {
+		d.errorf("training.frame_size", "%v: want [width, height] of the frames that ignore refers to", t.FrameSize)
+	}
+	if len(t.Images) > MaxTrainingImages {
+		d.errorf("training.images", "%d images: want at most %d", len(t.Images), MaxTrainingImages)
+	}
+	for i, im := range t.Images {
+		field := fmt.Sprintf("training.images[%d]", i)
+		if !ValidFile(im.File) || path.Ext(im.File) != ".png" {
+			d.errorf(field+".file", "%q: want a PNG within the version's folder, such as good/0001.png", im.File)
+		}
+		boxes(field+".defects", im.Defects)
+	}
+}
+
+// TrainingImages lists the images that the version was taught from, or none if it was not taught.
+func (m *Model) TrainingImages() []TrainingImage {
+	images := m.Manifest.Training.Images
+	if len(images) == 0 { // older versions keep their images without listing them
+		found, _ := fs.Glob(m.root.FS, path.Join(m.dir, "good", "*.png")) // the pattern is valid
+		for _, name := range found {
+			images = append(images, TrainingImage{File: path.Join("good", path.Base(name))})
+		}
+	}
+	return images
+}
+
+// Contents reads Manifest.Files and the training images, by path. It checks what File does.
+func (m *Model) Contents() (map[string][]byte, error) {
+	files, err := m.checkedFiles()
+	if err != nil {
+		return nil, err
+	}
+	out := map[string][]byte{}
+	for _, f := range files {
+		out[f.name] = f.data
+	}
+	for _, im := range m.TrainingImages() {
+		if out[im.File] == nil {
+			if out[im.File], err = m.readFile(im.File); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return out, nil
+}
+
+// HighestVersion returns the highest version of a model that was ever activated or is on disk now; 0 if there is none.
+// It sees versions that `assayd teach` wrote after the repository was opened.
+func (r *Repository) HighestVersion(name string) (highest int) {
+	for _, a := range r.History(name) {
+		highest = max(highest, number(a.From), number(a.To))
+	}
+	for _, root := range r.roots {
+		dirs, _ := fs.ReadDir(root.FS, name) // most roots lack the model
+		for _, d := range dirs {
+			highest = max(highest, number(d.Name()))
+		}
+	}
+	return highest
+}

@@ -1,0 +1,63 @@
+package proto
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// FromProduct converts a product to its message.
+func FromProduct(p inspection.Product) *assayv1.Product {
+	m := &assayv1.Product{
+		Model: FromModelRef(p.Model), Recipes: p.Recipes, Images: int32(p.Images), Auto: p.Auto,
+		NewDecisions: fromFrameCounts(inspection.FrameCounts{Good: p.NewGood, Defective: p.NewDefective}),
+		Retracted:    int32(p.Retracted), LastAuto: p.LastAuto,
+	}
+	if p.Proposal != nil {
+		m.Proposal = FromLearningReport(*p.Proposal)
+	}
+	return m
+}
+
+// FromLearningReport converts a report to its message.
+func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
+	return &assayv1.LearningReport{
+		Outcome: string(r.Outcome), Base: r.Base, Version: r.Version, Operators: r.Operators,
+		Added: fromFrameCounts(r.Added), HeldOut: fromFrameCounts(r.HeldOut),
+		Retracted: int32(r.Retracted), Disputed: int32(r.Disputed), Unusable: int32(r.Unusable),
+		Confirmed: int32(r.Confirmed), Passed: int32(r.Passed), Lost: plainStrings(r.LostFrames),
+		Active: fromVersionScore(r.Active), Candidate: fromVersionScore(r.Candidate),
+	}
+}
+
+// FromTaughtProduct converts the answer to a request for a new product.
+func FromTaughtProduct(p inspection.TaughtProduct) *assayv1.CreateProductResponse {
+	m := &assayv1.CreateProductResponse{Recipe: p.Recipe, Notes: p.Notes}
+	if p.Model.Name != "" {
+		m.Model = FromModelRef(p.Model)
+	}
+	for _, im := range p.Images {
+		m.Images = append(m.Images, &assayv1.ScreenedImage{
+			Name: im.Name, Learned: im.Learned, Score: im.Score, Warnings: plainStrings(im.Warnings), Detail: im.Detail,
+			Heat: im.Heat, HeatWidth: int32(im.HeatWidth),
+		})
+	}
+	return m
+}
+
+func fromFrameCounts(c inspection.FrameCounts) *assayv1.FrameCounts {
+	return &assayv1.FrameCounts{Good: int32(c.Good), Defective: int32(c.Defective)}
+}
+
+func fromVersionScore(s inspection.VersionScore) *assayv1.VersionScore {
+	return &assayv1.VersionScore{
+		FalseCalls: int32(s.FalseCalls), Missed: int32(s.Missed), Found: int32(s.Found),
+		PassedCalled: int32(s.PassedCalled), CallRate: s.CallRate,
+	}
+}
+
+func plainStrings[S ~string](list []S) (out []string) {
+	for _, s := range list {
+		out = append(out, string(s))
+	}
+	return out
+}

@@ -1,0 +1,151 @@
+// A product is taught in the browser and learns from a false call. REVIEW_SCREENSHOTS=DIR saves the views.
+import { AxeBuilder } from '@axe-core/playwright'
+import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { productTexts } from '../src/products/text.ts'
+import { texts } from '../src/text.ts'
+import type { ListResults } from '../src/wire.ts'
+import { patience, press, settle, startBrowser } from './demo.ts'
+
+const dir = mkdtempSync(join(tmpdir(), 'assay-teach-')), p = productTexts.en, slow = { timeout: patience }
+let node: ChildProcess, browser: Browser, page: Page, address: string
+
+const covers = (kind: string) => readdirSync(join(dir, 'covers', kind)).map(f => join(dir, 'covers', kind, f))
+const results = async (query: string) => (await (await fetch(`${address}v1/results?${query}`)).json() as ListResults).results
+const button = (name: string) => page.getByRole('button', { name, exact: true })
+
+/** Sends files and returns their verdicts. Once the station has a job order, the camera names no recipe. */
+async function inspect(station: string, ...files: string[]): Promise<string[]> {
+  const { job } = await (await fetch(`${address}v1/job?line=L1&station=${station}`)).json() as { job: unknown }
+  const sent = spawnSync('../bin/assay', ['--addr', `unix:${dir}/data/control.sock`, 'stream', '--line', 'L1', '--station', station,
+    '--camera', 'top', '--budget', '10m', ...job ? [] : ['--recipe', 'new', '--new-product'], ...files], { encoding: 'utf8', ...slow })
+  return Promise.all(files.map(async f => {
+    const [r] = await results(`station=${station}&serial=${basename(f, '.jpg')}`)
+    expect(r, sent.stderr).toBeDefined()
+    return r.judgements[0].verdict.replace('VERDICT_', '')
+  }))
+}
+
+/** Runs axe in English on the dark theme, and in Chinese on the light one. */
+async function audit(view: string): Promise<void> {
+  for (const language of ['en', 'zh'] as const) {
+    const folder = process.env.REVIEW_SCREENSHOTS
+    if (folder) await page.mouse.move(0, 0).then(() => page.screenshot({ path: `${folder}/${view}-${language}.png` }))
+    const { violations } = await new AxeBuilder({ page }).setLegacyMode(true).analyze()
+    expect(violations.flatMap(v => v.nodes.map(n => `${view}, ${language}: ${v.id}: ${n.target} ${n.failureSummary}`))).toEqual([])
+    await button(texts[language].theme).click()
+    await button(texts[language].language).click()
+  }
+}
+
+beforeAll(async () => {
+  execFileSync('../bin/assay', ['render', '--covers', join(dir, 'covers')])
+  mkdirSync(join(dir, 'recipes'))
+  node = spawn('../bin/assayd', ['listen.grpc=127.0.0.1:0', 'listen.http=127.0.0.1:0', 'inference.measure=0s', 'images.min_free=0',
+    `node.data_dir=${dir}/data`, `recipes.dir=${dir}/recipes`, 'recipes.scan_every=100ms'].flatMap(s => ['--set', s]), { stdio: ['ignore', 'ignore', 'pipe'] })
+  let log = ''
+  address = await new Promise<string>((found, failed) => {
+    node.stderr!.on('data', (more: Buffer) => {
+      const http = /msg="node is up".* http=(\S+)/.exec(log += more.toString())
+      if (http) found(`http://${http[1]}/`)
+    })
+    node.on('exit', code => failed(new Error(`the node ended with ${code}:\n${log}`)))
+  })
+  browser = await startBrowser()
+  const context = await browser.newContext({ viewport: { width: 1440, height: 900 } })
+  context.setDefaultTimeout(patience)
+  await context.addInitScript(() => localStorage.setItem('assay.operator', `${Date.now()} Li Na`))
+  page = await context.newPage()
+}, patience)
+
+afterAll(async () => {
+  await browser?.close()
+  if (node?.kill('SIGTERM')) await once(node, 'exit')
+  rmSync(dir, { recursive: true, force: true })
+}, patience)
+
+/** Presses a button, and fails at once if the node refuses its request. */
+async function submit(name: string): Promise<string> {
+  const [response] = await Promise.all([page.waitForResponse(r => r.request().method() === 'POST' && r.url().includes('/products')), button(name).click()])
+  const body = await response.text()
+  expect(response.ok(), body).toBe(true)
+  return body
+}
+
+test('a product is taught from dropped images, a false call is learned, and the next such part passes', slow, async () => {
+  expect(await inspect('covers', ...covers('empty'))).toEqual(['UNDETERMINED'])
+  await page.goto(`${address}?lang=en&theme=dark`)
+  await press(page, 'KeyS')
+  await page.getByRole('link', { name: p.products }).click()
+  await page.getByLabel(p.name).fill('Pump cover')
+  await page.getByLabel(p.station).selectOption('L1 / covers / top')
+  const dataTransfer = await page.evaluateHandle(files => {
+    const dropped = new DataTransfer()
+    for (const [name, data] of files) dropped.items.add(new File([Uint8Array.from(atob(data), c => c.charCodeAt(0))], name, { type: 'image/jpeg' }))
+    return dropped
+  }, [...covers('good'), ...covers('empty')].map(f => [basename(f), readFileSync(f, 'base64')]))
+  await page.dispatchEvent('.drop', 'drop', { dataTransfer })
+  await page.getByText(p.chosen(21, 21)).waitFor()
+  const canvas = page.locator('.regions svg'), { width } = (await canvas.boundingBox())!
+  await canvas.dragTo(canvas, { sourcePosition: { x: width * 0.25, y: width * 0.15 }, targetPosition: { x: 4, y: 4 } })
+
+  await submit(p.check)
+  await button(p.createAnyway).waitFor()
+  expect(await page.locator('.warned').allTextContents()).toEqual([expect.stringMatching(/cover-400.jpg.*empty fixture/)])
+  expect(readdirSync(join(dir, 'recipes'))).toEqual([])
+  await audit('new-product')
+  await submit(p.createAnyway)
+  await page.getByText(p.unlike).waitFor()
+  expect(readFileSync(join(dir, 'recipes/pump-cover.yaml'), 'utf8')).toMatch(/kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/)
+
+  const stamped = covers('stamped'), defective = covers('defective')
+  expect(await inspect('covers', ...stamped.slice(0, 4), ...defective.slice(0, 2))).toEqual(Array(6).fill('REVIEW'))
+  await inspect('covers', ...covers('more-good'))
+  await page.locator('.verdicts .pass').first().waitFor()
+  const waiting = (await results('open=true')).length
+  await expect.poll(() => page.locator('.tab .count').textContent(), slow).toBe(`${waiting}`)
+  await page.keyboard.press('Shift+KeyD') // decides nothing on this tab
+  await settle(page)
+  expect(await results('open=true')).toHaveLength(waiting)
+
+  await page.getByRole('link', { name: texts.en.title }).click()
+  for (let left; (left = await results('open=true')).length;) {
+    const serial = /cover-\d+/.exec((await page.locator('.stage .tag').first().textContent())!)![0]
+    const before = left.find(r => r.frame?.serial === serial)!
+    await press(page, serial.startsWith('cover-3') ? 'KeyD' : 'KeyF')
+    await expect.poll(async () => (await results(`serial=${serial}`))[0].dispositions.length, slow).toBeGreaterThan(before.dispositions.length)
+  }
+
+  await page.getByRole('link', { name: p.products }).click()
+  expect(await submit(p.learn)).toContain('"better"')
+  await page.getByText(p.outcome.better).waitFor()
+  expect(await page.getByRole('row', { name: p.found }).getByRole('cell').allTextContents()).toEqual(['2 of 2', '2 of 2'])
+  expect(await inspect('covers', stamped[4])).toEqual(['REVIEW']) // a proposal does not judge
+  await page.locator('.verdicts li:has(img)', { hasText: 'cover-204' }).waitFor()
+  await audit('proposal')
+  await submit(p.activate('2'))
+  await page.getByText(p.activated('2')).waitFor()
+  expect(await inspect('covers', stamped[5], ...defective.slice(2))).toEqual(['PASS', 'REVIEW', 'REVIEW'])
+  expect(readFileSync(join(dir, 'data/models/pump-cover/2/model.yaml'), 'utf8')).toContain('operators: [Li Na]')
+})
+
+test('a product is taught from the next 20 frames of a camera', slow, async () => {
+  await inspect('lids', ...covers('empty'))
+  await page.goto(`${address}?lang=en#products+`)
+  await page.getByLabel(p.name).fill('lid')
+  await page.getByLabel(p.station).selectOption('L1 / lids / top')
+  await button(p.capture(20)).click()
+  await button(p.stop(0, 20)).waitFor()
+  await inspect('lids', ...covers('good'), covers('more-good')[0])
+  await button(p.capture(20)).waitFor()
+  await page.getByRole('group', { name: 'cover-003' }).getByRole('button', { name: p.leaveOut }).click()
+  await page.getByText(p.chosen(19, 20)).waitFor()
+  await submit(p.check)
+  await submit(p.create)
+  expect(readdirSync(join(dir, 'data/models/lid/1/good'))).toHaveLength(19)
+})

@@ -1,0 +1,41 @@
+import { useEffect, useState, useSyncExternalStore } from 'react'
+import { useStation } from '../context.ts'
+import { productTexts } from './text.ts'
+
+export const useText = () => productTexts[useStation().language]
+
+const onHashChange = (changed: () => void) => {
+  addEventListener('hashchange', changed)
+  return () => removeEventListener('hashchange', changed)
+}
+
+/** The URL's fragment, such as "products/bottle". The node serves the page at "/" only. */
+export const useRoute = () => useSyncExternalStore(onHashChange, () => location.hash.slice(1))
+
+/** Calls load now, after each pause (milliseconds), and when key changes. A failure keeps the last value. */
+export function usePolled<T>(load: () => Promise<T>, pause: number, key: unknown): { value?: T; error?: string } {
+  const [state, setState] = useState<{ value?: T; error?: string }>({})
+  useEffect(() => {
+    let timer: ReturnType<typeof setTimeout>, over = false
+    const poll = async () => {
+      const next = await load().then(value => ({ value, error: undefined }), (e: Error) => ({ error: e.message }))
+      if (over) return
+      setState(last => ({ ...last, ...next }))
+      timer = setTimeout(() => void poll(), pause)
+    }
+    void poll()
+    return () => { over = true; clearTimeout(timer) }
+  }, [key, pause])
+  return state
+}
+
+/** One request at a time, with its error. */
+export function useRequest() {
+  const [busy, setBusy] = useState(false), [error, setError] = useState('')
+  const run = (request: () => Promise<void>) => {
+    setBusy(true)
+    setError('')
+    void request().catch((e: Error) => setError(e.message)).finally(() => setBusy(false))
+  }
+  return { busy, error, run }
+}

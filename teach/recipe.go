@@ -1,0 +1,43 @@
+package teach
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const recipeText = `# The recipe of a taught product. docs/recipes.md explains each line.
+name: %[1]s
+model: %[1]s
+%[2]sclasses:
+  anomaly: {review_at: 0.5}    # an operator decides; add reject_at once you have seen how defects score
+report_at: 0.1
+budget: 2s
+fallback: REVIEW
+keep: {pass: all}              # the next version is also tested on parts that passed
+`
+
+// needsQuotes matches the valid names that YAML may read as something other than text.
+var needsQuotes = regexp.MustCompile(`^([0-9].*|true|false|null)$`)
+
+// RecipeText returns the first recipe of a product whose training images had these sizes. ignore is in px of the frame.
+func RecipeText(name string, frames []inspection.Size, ignore []inspection.Box) string {
+	var b strings.Builder
+	if len(frames) == 1 {
+		fmt.Fprintf(&b, "image: {size: [%d, %d]}      # frames of another size are not judged\n", frames[0].Width, frames[0].Height)
+	}
+	if len(ignore) > 0 {
+		b.WriteString("regions:                       # the model is blind here: these may grow, but not shrink\n")
+	}
+	for i, r := range ignore {
+		fmt.Fprintf(&b, "  - {name: ignored-%d, kind: exclude, polygon: [[%g, %g], [%g, %g], [%g, %g], [%g, %g]]}\n",
+			i+1, r.X1, r.Y1, r.X2, r.Y1, r.X2, r.Y2, r.X1, r.Y2)
+	}
+	if needsQuotes.MatchString(name) {
+		name = strconv.Quote(name)
+	}
+	return fmt.Sprintf(recipeText, name, b.String())
+}

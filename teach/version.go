@@ -1,0 +1,96 @@
+package teach
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"image/png"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// Version returns the files of a model version by path: graph, manifest, training images and a golden set. It also
+// returns the manifest's training section, which is t with the images. origins says where images came from, by name.
+func (m *Model) Version(ctx context.Context, cfg Config, t models.Training, origins map[string]models.TrainingImage) (map[string][]byte, models.Training, error) {
+	files := map[string][]byte{models.GraphFile: m.Graph}
+	var err error
+	t.Images = nil
+	keep := func(file, name string, im image.Image, boxes []inspection.Box) {
+		var data bytes.Buffer
+		quick := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
+		err = errors.Join(err, quick.Encode(&data, im))
+		entry := origins[name]
+		entry.File, entry.Defects = file, models.CornersOf(boxes)
+		files[file], t.Images = data.Bytes(), append(t.Images, entry)
+	}
+	for i, p := range m.Pictures {
+		if !p.Odd {
+			keep(fmt.Sprintf("good/%04d.png", i+1), p.Name, p.Seen, nil)
+		}
+	}
+	for i, d := range m.Defects {
+		keep(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Seen, d.Boxes)
+	}
+	if err != nil {
+		return nil, t, err
+	}
+	set, err := m.goldenSet(ctx, cfg, []GoldenImage{
+		{Name: "good-1", Image: files[t.Images[0].File]}, {Name: "good-2", Image: files[t.Images[1].File]},
+	})
+	if err != nil {
+		return nil, t, fmt.Errorf("record the golden set: %w", err)
+	}
+	maps.Copy(files, set.Files)
+	files[models.ManifestFile], err = models.WithTraining(set.Manifest, t)
+	return files, t, err
+}
+
+func (m *Model) goldenSet(ctx context.Context, cfg Config, images []GoldenImage) (*GoldenSet, error) {
+	temp, err := os.MkdirTemp("", "assay-teach-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(temp) }()
+	dir := filepath.Join(temp, "taught", "1")
+	if err := WriteFiles(dir, map[string][]byte{models.GraphFile: m.Graph, models.ManifestFile: m.Manifest}); err != nil {
+		return nil, err
+	}
+	return RecordGolden(ctx, cfg, dir, 0.1, images, slog.New(slog.DiscardHandler))
+}
+
+// Kept returns a version's training images as Train takes them for the next one, named by their paths. files are the
+// version's, by path.
+func Kept(images []models.TrainingImage, files map[string][]byte) (good []GoodImage, defects []DefectImage, origins map[string]models.TrainingImage) {
+	origins = map[string]models.TrainingImage{}
+	for _, t := range images {
+		origins[t.File] = t
+		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[t.File])}
+		if len(t.Defects) == 0 {
+			good = append(good, GoodImage{Name: t.File, Image: im, Before: true})
+		} else {
+			defects = append(defects, DefectImage{Name: t.File, Image: im, Boxes: models.Boxes(t.Defects)})
+		}
+	}
+	return good, defects, origins
+}
+
+// WriteFiles writes the files of a version into dir, readable for everybody.
+func WriteFiles(dir string, files map[string][]byte) error {
+	for name, data := range files {
+		at := filepath.Join(dir, filepath.FromSlash(name))
+		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil { //nolint:gosec // the node may run as another user
+			return err
+		}
+		if err := os.WriteFile(at, data, 0o644); err != nil { //nolint:gosec // as above
+			return err
+		}
+	}
+	return nil
+}
