@@ -2,7 +2,8 @@
 # version:  gerbonara 1.5.0, and 1.6.3 for newer Pythons
 # expected: a Gerber file that steps and repeats one pad 3 by 2 times is read as six pads
 # seen:     one pad, without a warning: the command is understood, but what it should repeat is not collected
-# follows:  the reference picture of a panel shows its first board alone. Unroll the repeats before, or draw with pygerber.
+# follows:  the reference picture of a panel shows its first board alone. Unroll the repeats before, or draw with gerbv.
+#           pygerber 2.4.3 reads this panel, but is no remedy: it misdraws ordinary regions without a warning.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

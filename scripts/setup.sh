@@ -23,6 +23,7 @@ fi
 if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
   debian_packages+=(postgresql)
 fi
+if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs it
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
 

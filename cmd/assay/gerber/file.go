@@ -1,0 +1,116 @@
+// Package gerber renders a circuit-board layer as a template image, by running gerbv. It parses only enough of the
+// Gerber format (Ucamco, revision 2024.05) to measure an outline and to refuse what gerbv 2.9.6 draws wrongly. It knows
+// no node.
+package gerber
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// file is a Gerber file that passed the checks.
+type file struct {
+	// commands have no delimiters and no white space. Extended commands begin with %. A macro is one command.
+	commands []string
+	negative bool // FilePolarity,Negative: what is drawn is the absence of copper
+}
+
+var (
+	// neutral matches transformations that change nothing.
+	neutral = regexp.MustCompile(`^%(LMN|LS0*1(\.0*)?|(LR|IR)[-+]?(0*|360)(\.0*)?|IPPOS|ASAXBY|` +
+		`(MI|OF)([AB][-+]?[0.]+)*|SF([AB]0*1(\.0*)?)*)$`)
+	apertureDefinition = regexp.MustCompile(`^%ADD0*(\d+)([^,]+),?(.*)$`)
+	apertureSelection  = regexp.MustCompile(`^(?:G54)?D0*([1-9]\d+)$`)
+)
+
+func readFile(path string) (*file, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	f, err := parse(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+func parse(text string) (*file, error) {
+	f := &file{commands: split(text)}
+	macros, apertures, hasFormat := map[string]string{}, map[string]bool{}, false
+	for _, c := range f.commands {
+		switch code := c[:min(3, len(c))]; code {
+		case "%FS":
+			hasFormat = true
+		case "%TF", "G04": // without X2, attributes are written as comments
+			f.negative = f.negative || c == "%TF.FilePolarity,Negative" || c == "G04#@!TF.FilePolarity,Negative"
+		case "%AM":
+			name, body, _ := strings.Cut(c[3:], "*")
+			macros[name] = body
+		case "%AD":
+			m := apertureDefinition.FindStringSubmatch(c)
+			if m == nil {
+				return nil, fmt.Errorf("%.40q is no aperture definition: export the file again", c)
+			}
+			if err := checkMacro(macros[m[2]], m[3]); err != nil {
+				return nil, fmt.Errorf("aperture D%s, macro %s: %w", m[1], m[2], err)
+			}
+			apertures[m[1]] = true
+		case "M02":
+			if hasFormat {
+				return f, nil
+			}
+		default:
+			if err := checkCommand(code, c, apertures); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if !hasFormat {
+		return nil, errors.New("no %FS command, so this is no Gerber file: export the layer as Gerber X2 or RS-274X")
+	}
+	return nil, errors.New("no M02 at the end, so the file is cut short: copy or export it again")
+}
+
+func checkCommand(code, command string, apertures map[string]bool) error {
+	switch code {
+	case "%AB":
+		return errors.New("gerbv draws block apertures (%AB) wrongly: export the layer flattened")
+	case "%LM", "%LR", "%LS":
+		if !neutral.MatchString(command) {
+			return fmt.Errorf("gerbv draws aperture transformations (%s) wrongly: export the layer flattened", command)
+		}
+	case "%IP", "%IR", "%MI", "%OF", "%SF", "%AS", "%IF":
+		if !neutral.MatchString(command) {
+			return fmt.Errorf("%s is deprecated, and changes the layer against its outline: export it as Gerber X2", command)
+		}
+	}
+	if m := apertureSelection.FindStringSubmatch(command); m != nil && !apertures[m[1]] {
+		return fmt.Errorf("aperture D%s is not defined: export the layer with embedded apertures", m[1])
+	}
+	return nil
+}
+
+func split(text string) (commands []string) {
+	text = strings.Join(strings.Fields(strings.TrimPrefix(text, "\ufeff")), "")
+	for text != "" {
+		var command string
+		if text[0] != '%' {
+			command, text, _ = strings.Cut(text, "*")
+			commands = append(commands, command)
+			continue
+		}
+		command, text, _ = strings.Cut(text[1:], "%")
+		if strings.HasPrefix(command, "AM") {
+			commands = append(commands, "%"+command)
+			continue
+		}
+		for word := range strings.SplitSeq(strings.TrimSuffix(command, "*"), "*") {
+			commands = append(commands, "%"+word)
+		}
+	}
+	return commands
+}

@@ -1,0 +1,134 @@
+package gerber
+
+import (
+	"image"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// source makes a file whose coordinates are hundredths of a mm.
+func source(body string) string {
+	return strings.ReplaceAll("%FSLAX42Y42*% %MOMM*% %ADD10C,0.2*% D10* "+body+" M02*\n", " ", "\n")
+}
+
+func write(t *testing.T, body string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "layer.gbr")
+	if err := os.WriteFile(path, []byte(source(body)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestWhatGerbvDrawsWronglyIsRefusedByName(t *testing.T) {
+	const circle = "%AMP*$3=($1-10)x2*1,1,0.5,$2,0,$3*%"
+	for body, want := range map[string]string{
+		"%ABD12*%X0Y0D03*%AB*%": "%AB", "%LR45*%": "%LR45", "%LMX*%": "%LMX", "%LS0.8*%": "%LS0.8", "%LS10*%": "%LS10",
+		"%IPNEG*%": "%IPNEG", "%MIA1B0*%": "%MI", "D11*": "D11 is not defined",
+		"%LR0.0*%%LMN*%%LS1.0*%%IPPOS*OFA0B0*%%SFA1.0B1.0*%": "",
+		circle + "%ADD11P,25X1*%":                            "primitive 1",
+		circle + "%ADD11P,10X1*%":                            "", // not rotated
+		circle + "%ADD11P,25X0*%":                            "", // in the centre
+		"%AMQ*5,1,6,0,-1,2,30*%%ADD11Q*%":                    "primitive 5",
+		"%AMQ*7,1,0,2,1,0.2,45*%%ADD11Q*%":                   "primitive 7",
+		"%AMQ*7,0,0,2,1,0.2,45*21,1,1,2,3,4,30*%%ADD11Q*%":   "",
+	} {
+		if _, err := parse(source(body)); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", body, err, want)
+		}
+	}
+	if _, err := parse(strings.TrimSuffix(source("X0Y0D03*"), "M02*\n")); err == nil {
+		t.Error("a file that is cut short was accepted")
+	}
+}
+
+func TestOutlineBounds(t *testing.T) {
+	for body, want := range map[string]bounds{
+		"X100Y-200D02*X500D01*Y300D01*X9000Y9000D03*X-9000D02*": {1, -2, 5, 3},
+		"G75*X100Y0D02*G03*X100Y0I-100J0D01*":                   {-1, -1, 1, 1},
+		"G75*X100Y0D02*G03X-100I-100D01*":                       {-1, 0, 1, 1},
+		"G75*X100Y0D02*G02X-100I-100D01*":                       {-1, -1, 1, 0},
+		"G74*X300Y400D02*G03X-300I300J400D01*":                  {-3, 4, 3, 5},
+		"%SRX3Y2I20J30*%X0Y0D02*X100Y100D01*%SR*%":              {0, 0, 41, 31},
+		"%FSTAX24Y24*%%MOIN*%X0Y0D02*X01Y-005D01*":              {0, -12.7, 25.4, 0},
+	} {
+		f, err := parse(source(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := f.outline()
+		if err != nil || math.Hypot(b.left-want.left, b.right-want.right)+math.Hypot(b.top-want.top, b.bottom-want.bottom) > 1e-9 {
+			t.Errorf("%s: got %v, %v; want %v", body, b, err, want)
+		}
+	}
+}
+
+// A board of 20 x 10 mm far from the origin, with one pad of 2 x 1 mm that is 3 mm from the left and 2 mm from the top.
+const (
+	edge = "X30000Y-27000D02* X32000D01* Y-26000D01* X30000D01* Y-27000D01*"
+	pad  = "%ADD11R,2X1*% D11* X30400Y-26250D03*"
+)
+
+func TestRenderPlacesCopperToThePixel(t *testing.T) {
+	for name, c := range map[string]struct {
+		Options
+		attribute string
+		pad       image.Rectangle
+	}{
+		"top":      {Options{Scale: 48}, "", image.Rect(144, 96, 240, 144)},
+		"coarse":   {Options{Scale: 10}, "", image.Rect(30, 20, 50, 30)},
+		"bottom":   {Options{Scale: 48, Mirror: true}, "", image.Rect(720, 96, 816, 144)},
+		"padded":   {Options{Scale: 48, Size: image.Pt(1000, 500)}, "", image.Rect(164, 106, 260, 154)},
+		"negative": {Options{Scale: 48}, "%TF.FilePolarity,Negative*% ", image.Rect(144, 96, 240, 144)},
+	} {
+		c.Layer, c.Outline = write(t, c.attribute+pad), write(t, edge)
+		got, warnings, err := Render(t.Context(), c.Options)
+		if err != nil || warnings != "" {
+			t.Fatalf("%s: %v %s", name, err, warnings)
+		}
+		if want := image.Pt(max(c.Size.X, int(20*c.Scale)), max(c.Size.Y, int(10*c.Scale))); got.Rect.Size() != want {
+			t.Errorf("%s: got %v px, want %v", name, got.Rect.Size(), want)
+		}
+		for i, v := range got.Pix {
+			p := image.Pt(i%got.Stride, i/got.Stride)
+			if copper := p.In(c.pad) == (c.attribute == ""); copper && v > 32 || !copper && v < 223 {
+				t.Fatalf("%s: pixel %v is %d, want copper: %v", name, p, v, copper)
+			}
+		}
+	}
+}
+
+func TestRenderErrors(t *testing.T) {
+	layer, outline := write(t, pad), write(t, edge)
+	refused := func(o Options, want string) {
+		t.Helper()
+		if _, _, err := Render(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	refused(Options{Layer: write(t, "X0Y0D03*"), Outline: outline, Scale: 10}, "same origin")
+	refused(Options{Layer: outline, Outline: layer, Scale: 10}, "no area")
+	refused(Options{Layer: layer, Outline: outline, Scale: 1219}, "pixels per mm")
+	refused(Options{Layer: layer, Outline: outline, Scale: 48, Size: image.Pt(640, 640)}, "960x480")
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	refused(Options{Layer: layer, Outline: outline, Scale: 10}, "apt install gerbv")
+	if err := os.Symlink("/bin/true", filepath.Join(dir, "gerbv")); err != nil {
+		t.Fatal(err)
+	}
+	refused(Options{Layer: layer, Outline: outline, Scale: 10}, "wrote no image")
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add(source(edge + "%AMP*$3=$1x2*1,1,0.5,$2,0,$3*%%ADD11P,0X1*%G75*G03X1I2D01*"))
+	f.Fuzz(func(t *testing.T, text string) {
+		if file, err := parse(text); err == nil {
+			if b, err := file.outline(); err == nil && b.left >= b.right {
+				t.Errorf("empty bounds: %v", b)
+			}
+		}
+	})
+}

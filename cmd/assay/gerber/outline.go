@@ -1,0 +1,144 @@
+package gerber
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/cmplx"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+const mmPerInch = 25.4
+
+// bounds is a rectangle in mm, with y upwards.
+type bounds struct{ left, bottom, right, top float64 }
+
+var (
+	coordinateFormat = regexp.MustCompile(`^%FS([LT])AX(\d)(\d)Y\d\d$`)
+	field            = regexp.MustCompile(`([A-Z])([-+]?[\d.]+)`)
+)
+
+// plotter follows the centre line of an outline: that is the board's edge, whatever the pen's width. Points are complex
+// numbers in mm.
+type plotter struct {
+	bounds
+	unit              float64 // mm
+	integers, decimal int     // digits of a coordinate
+	trailingOmitted   bool
+	mode, operation   int // G01 to G03; D01 to D03
+	singleQuadrant    bool
+	at, lastRepeat    complex128
+}
+
+// outline returns the bounds of all lines and arcs. Flashes are no part of an edge.
+func (f *file) outline() (bounds, error) {
+	inf := math.Inf(1)
+	p := plotter{bounds: bounds{inf, inf, -inf, -inf}, mode: 1}
+	for _, c := range f.commands {
+		switch {
+		case c == "%MOMM":
+			p.unit = 1
+		case c == "%MOIN":
+			p.unit = mmPerInch
+		case strings.HasPrefix(c, "%FS"), c == "G91":
+			m := coordinateFormat.FindStringSubmatch(c)
+			if m == nil {
+				return bounds{}, fmt.Errorf("the coordinate format %s is not supported: export absolute coordinates", c)
+			}
+			p.trailingOmitted, p.integers, p.decimal = m[1] == "T", int(m[2][0]-'0'), int(m[3][0]-'0')
+		case strings.HasPrefix(c, "%SR"):
+			v := map[string]float64{"X": 1, "Y": 1}
+			for _, m := range field.FindAllStringSubmatch(c, -1) {
+				v[m[1]], _ = strconv.ParseFloat(m[2], 64)
+			}
+			p.lastRepeat = complex((v["X"]-1)*v["I"]*p.unit, (v["Y"]-1)*v["J"]*p.unit)
+		case !strings.HasPrefix(c, "%") && !strings.HasPrefix(c, "G04"):
+			p.plot(c)
+		}
+	}
+	if !(p.right > p.left && p.top > p.bottom) {
+		return bounds{}, errors.New("it has no unit, or its lines enclose no area: give the board's edge layer (Edge_Cuts, Profile)")
+	}
+	return p.bounds, nil
+}
+
+func (p *plotter) plot(command string) {
+	v, moves := map[string]float64{"X": real(p.at), "Y": imag(p.at)}, false
+	for _, m := range field.FindAllStringSubmatch(command, -1) {
+		code, _ := strconv.Atoi(m[2])
+		switch m[1] {
+		case "G":
+			p.setMode(code)
+		case "D":
+			if code <= 3 {
+				p.operation, moves = code, true
+			}
+		case "X", "Y", "I", "J":
+			v[m[1]], moves = p.coordinate(m[2]), true
+		}
+	}
+	to := complex(v["X"], v["Y"])
+	if moves && p.operation == 1 {
+		p.include(p.at)
+		p.include(to)
+		if p.mode != 1 {
+			p.arc(to, complex(v["I"], v["J"]))
+		}
+	}
+	p.at = to
+}
+
+func (p *plotter) setMode(code int) {
+	switch code {
+	case 1, 2, 3:
+		p.mode = code
+	case 70:
+		p.unit = mmPerInch
+	case 71:
+		p.unit = 1
+	case 74, 75:
+		p.singleQuadrant = code == 74
+	}
+}
+
+func (p *plotter) coordinate(text string) float64 {
+	v, _ := strconv.ParseFloat(text, 64)
+	if p.trailingOmitted {
+		return v * math.Pow10(p.integers-len(strings.TrimLeft(text, "+-"))) * p.unit
+	}
+	return v * math.Pow10(-p.decimal) * p.unit
+}
+
+// arc includes the points at which an arc crosses the axes through its centre.
+func (p *plotter) arc(to, offset complex128) {
+	if p.singleQuadrant { // the offset has no signs: take the centre of the best arc of at most 90 degrees
+		best := math.Inf(1)
+		for _, o := range []complex128{offset, -offset, cmplx.Conj(offset), -cmplx.Conj(offset)} {
+			if miss := math.Abs(cmplx.Abs(to-p.at-o) - cmplx.Abs(o)); miss < best && p.sweep(-o, to-p.at-o) < 0.51*math.Pi {
+				best, offset = miss, o
+			}
+		}
+	}
+	centre, full := p.at+offset, to == p.at && !p.singleQuadrant
+	for _, axis := range []complex128{1, 1i, -1, -1i} {
+		if full || p.sweep(-offset, axis) < p.sweep(-offset, to-centre) {
+			p.include(centre + axis*complex(cmplx.Abs(offset), 0))
+		}
+	}
+}
+
+// sweep returns the angle between two directions in the sense of the current arc, from 0 to 2 pi.
+func (p *plotter) sweep(from, to complex128) float64 {
+	if p.mode == 2 {
+		from, to = to, from
+	}
+	return math.Mod(cmplx.Phase(to)-cmplx.Phase(from)+2*math.Pi, 2*math.Pi)
+}
+
+func (p *plotter) include(point complex128) {
+	for _, q := range []complex128{point, point + p.lastRepeat} {
+		p.bounds = bounds{min(p.left, real(q)), min(p.bottom, imag(q)), max(p.right, real(q)), max(p.top, imag(q))}
+	}
+}
