@@ -62,7 +62,8 @@ type benchmark struct {
 func benchmarks() []benchmark {
 	return []benchmark{
 		{id: "P1", run: throughput}, {id: "P2", run: addedLatency}, {id: "P3", run: goodput}, {id: "P3d", run: refused}, {id: "P4", run: mixedDeadlines},
-		{id: "P6", run: cameras}, {id: "P8a", run: manyStreams}, {id: "P8b", run: sizes}, {id: "P9", run: jpegs}, {id: "P10", run: recording}, {id: "P10d", run: recordingInTime}, {id: "P11", run: garbage},
+		{id: "P6", run: cameras}, {id: "P8a", run: manyStreams}, {id: "P8b", run: sizes},
+		{id: "P8c", run: sharedMemory}, {id: "P9", run: jpegs}, {id: "P10", run: recording}, {id: "P10d", run: recordingInTime}, {id: "P11", run: garbage},
 		{id: "C1", run: oneDoor, cluster: true}, {id: "C2", run: theWay, cluster: true}, {id: "C3", run: unequal, cluster: true}, {id: "C4", run: slower, cluster: true},
 	}
 }

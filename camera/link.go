@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/shm"
 )
 
 // link is one open stream to one node.
@@ -27,6 +28,7 @@ type link struct {
 	ctx     context.Context // ends with the link
 	cancel  context.CancelCauseFunc
 	welcome *assayv1.Welcome
+	shared  *shm.Pool
 	work    sync.WaitGroup // its reader and writer
 	ended   chan error     // the reader's last word
 
@@ -51,7 +53,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &link{addr: addr, conn: conn, flying: map[uint64]time.Time{}}
+	l := &link{addr: addr, conn: conn, shared: shm.NewPool(addr), flying: map[uint64]time.Time{}}
 	l.ctx, l.cancel = context.WithCancelCause(s.ctx)
 	welcomed := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
 	err = l.greet(s.began, &assayv1.Hello{
@@ -107,6 +109,7 @@ func (l *link) send(msg *assayv1.InspectRequest, image *inspection.Buffer) error
 func (l *link) close(cause error) {
 	l.cancel(cause)
 	_ = l.conn.Close() // closing what is broken says nothing new
+	l.shared.Close()
 }
 
 // write sends what is to be sent until the link ends, or the stream is closed and all is recorded.
@@ -117,7 +120,11 @@ func (s *Stream) write(l *link) {
 			_ = l.rpc.CloseSend() // the reader learns how the stream ended
 			return
 		}
-		err := l.send(msg, image)
+		inline, err := l.shared.Put(l.ctx, msg.GetFrame(), image)
+		if err != nil && l.ctx.Err() == nil {
+			s.log.Warn("no shared memory with the node; images go by gRPC, which takes more CPU", "error", err)
+		}
+		err = l.send(msg, inline)
 		image.Release()
 		if err != nil {
 			return // the reader has the status

@@ -36,6 +36,12 @@ var importRules = []importRule{
 		external: []string{"google.golang.org/grpc", "google.golang.org/protobuf"},
 	},
 	{
+		// Images in shared memory, for cameras on the node's host.
+		path:     "proto/shm",
+		internal: []string{"inspection", "proto"},
+		external: []string{"golang.org/x/sys"},
+	},
+	{
 		path:     "models", // and models/onnx, which reads graphs
 		internal: []string{"inspection"},
 		external: []string{"go.yaml.in/yaml/v3"},
@@ -112,7 +118,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "server",
-		internal: []string{"inspection", "proto", "inference/imaging", "access"},
+		internal: []string{"inspection", "proto", "proto/shm", "inference/imaging", "access"},
 		external: []string{
 			"google.golang.org/grpc", "google.golang.org/protobuf",
 			"net/http", "golang.org/x/sys", // who is at the other end of a Unix socket
@@ -125,7 +131,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "camera", // and camera/formats, which reads picture files
-		internal: []string{"inspection", "proto"},
+		internal: []string{"inspection", "proto", "proto/shm"},
 		external: []string{
 			"google.golang.org/grpc", "google.golang.org/protobuf", "github.com/oklog/ulid/v2", "golang.org/x/image",
 		},

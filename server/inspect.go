@@ -71,7 +71,7 @@ func (st *stream) receive() error {
 		var err error
 		switch m := up.Msg.GetMessage().(type) {
 		case *assayv1.InspectRequest_Frame:
-			err = st.frame(m.Frame.GetHeader(), up.Image, received)
+			err = st.receiveFrame(m.Frame, up.Image, received)
 		case *assayv1.InspectRequest_Announced:
 			err = st.announced(m.Announced)
 		case *assayv1.InspectRequest_Dropped:

@@ -21,6 +21,8 @@ type metrics struct {
 	refused   prometheus.Counter
 	panics    prometheus.Counter
 	evicted   prometheus.Counter
+
+	sharedBytes prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
@@ -37,6 +39,9 @@ func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
 		}),
 		bytes: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_image_bytes_received_total", Help: "Bytes of images received from cameras.",
+		}),
+		sharedBytes: with.NewCounter(prometheus.CounterOpts{
+			Name: "assay_server_image_bytes_shared_total", Help: "Bytes of received images that came through shared memory.",
 		}),
 		answers: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_server_answers_total", Help: "Answers to cameras by verdict, reason and whether the result is on disk.",

@@ -26,6 +26,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/shm"
 )
 
 // Server listens from New on; Serve answers. It is safe for concurrent use.
@@ -36,6 +37,7 @@ type Server struct {
 	metrics *metrics
 	budget  *byteBudget
 	started time.Time
+	shared  *shm.Server // nil without listen.socket
 
 	grpc         *grpc.Server
 	http         *http.Server
@@ -97,6 +99,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 		// a frame's buffer is allocated before its bytes arrive
 		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10},
 	}
+	s.listenSharedMemory()
 	return s, nil
 }
 
@@ -261,6 +264,7 @@ func (s *Server) Close(ctx context.Context) error {
 		err = errors.Join(fmt.Errorf("close http: %w", err), s.http.Close())
 	}
 	s.tasks.Wait()
+	s.shared.Close()
 	s.viewer.wait()
 	return errors.Join(err, s.closeListeners()) // one that never served does not own its listeners yet
 }

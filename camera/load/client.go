@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/shm"
 )
 
 // Config says which node is loaded, and by how many cameras.
@@ -27,6 +28,8 @@ type Config struct {
 	Streams int
 	// Apart gives every camera a connection of its own, as cameras have that are not in one box. False: one for all.
 	Apart bool
+	// SharedMemory passes large raw images as camera.Stream does, if Addr is a Unix socket. False: all go by gRPC.
+	SharedMemory bool
 	// DialOptions are gRPC's. Without transport credentials among them: plaintext.
 	DialOptions []grpc.DialOption
 }
@@ -200,6 +203,8 @@ func (s *stream) give(n int) {
 
 // send sends what is put before it until the stream ends.
 func (s *stream) send() {
+	pool := shm.NewPool(s.client.cfg.Addr)
+	defer pool.Close()
 	frame := &assayv1.Frame{}
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: frame}}
 	for {
@@ -221,8 +226,15 @@ func (s *stream) send() {
 		if sh.outcome.Budget > 0 {
 			header.Budget = durationpb.New(sh.left())
 		}
-		frame.Header = header
-		if s.rpc.SendMsg(&proto.Upstream{Msg: msg, Image: picture.Image.Data}) != nil {
+		frame.Header, frame.Shared = header, nil
+		inline := picture.Image.Data
+		if s.client.cfg.SharedMemory {
+			var err error
+			if inline, err = pool.Put(s.rpc.Context(), frame, inline); err != nil {
+				s.client.fail(err) // the run would measure another transport than it names
+			}
+		}
+		if s.rpc.SendMsg(&proto.Upstream{Msg: msg, Image: inline}) != nil {
 			return // the receiver has the status
 		}
 	}
