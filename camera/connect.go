@@ -226,7 +226,7 @@ func (s *Stream) end(l *link, err error) {
 
 var (
 	errStalled   = errors.New("a frame had no answer long after its deadline")
-	errSilent    = errors.New("the node gave no sign of life")
+	errSilent    = errors.New("the node sent no heartbeat")
 	errGoingHome = errors.New("going home")
 )
 

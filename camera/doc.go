@@ -10,6 +10,6 @@
 // that is offered twice (a folder that is streamed again, a watched file that was not settled before a restart) is two
 // frames.
 //
-// The room must not know models, stores, or how a node judges: it knows pictures, the wire, and what an answer
+// The package must not know models, stores, or how a node judges: it knows pictures, the wire, and what an answer
 // promises.
 package camera

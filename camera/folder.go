@@ -109,7 +109,7 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 // take makes single files the folder's pictures.
 func (f *Folder) take(cfg FolderConfig) error {
 	if cfg.Dir != "" || cfg.CSV != "" {
-		return fmt.Errorf("%w: single files stand alone: name a folder to use a table of frames", inspection.ErrInvalid)
+		return fmt.Errorf("%w: a table of frames does not apply to single files: name a folder to use a table of frames", inspection.ErrInvalid)
 	}
 	for _, file := range cfg.Files {
 		switch info, err := os.Stat(file); {

@@ -30,7 +30,7 @@ type link struct {
 	welcome *assayv1.Welcome
 	shared  *shm.Pool
 	work    sync.WaitGroup // its reader and writer
-	ended   chan error     // the reader's last word
+	ended   chan error     // the reader's final error
 
 	cannotRecord atomic.Bool // by the node's last Welcome
 

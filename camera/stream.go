@@ -148,7 +148,7 @@ func (s *Stream) Connect(ctx context.Context) error {
 // is the stream's where the frame names none; Budget counts from now on, and Age is how old the image is now. The
 // stream takes its own reference to the image.
 //
-// Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's words break a rule, and it
+// Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's metadata is invalid, and it
 // was not taken. ErrClosed: the stream was closed. Else the error is ctx's.
 func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, error) {
 	return s.send(ctx, frame, time.Now().Add(-frame.Age), time.Time{}, s.cfg.Policy)

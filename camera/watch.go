@@ -56,7 +56,7 @@ type WatchConfig struct {
 // format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is
 // Frame.CapturedAt, and Frame.Age counts from the look that first saw it so.
 //
-// A name that is written anew at every look, such as latest.jpg, is never at rest: of it the Watch takes what is there
+// A name that is rewritten between all scans, such as latest.jpg, is never at rest: of it the Watch takes what is there
 // at a look, each content once, and leaves the file in its place until the writer stops. The log says so once.
 //
 // A file stays where it is until its shot is settled as recorded; then it moves to processed/. A file that does not

@@ -67,7 +67,7 @@ func (w *Watch) list() ([]sighting, error) {
 		if pictures == 0 {
 			return nil, fmt.Errorf("it is empty, without its %s: is the share mounted?", ProcessedDir)
 		}
-		w.log.Warn("the watched folder is another one than before: its folders for what is settled are made anew", "dir", w.cfg.Dir)
+		w.log.Warn("the watched folder was replaced: its subfolders for processed files are created again", "dir", w.cfg.Dir)
 		return seen, w.makeFolders()
 	}
 	return seen, nil

@@ -78,7 +78,7 @@ func (w *Watch) put(f *flight) {
 		}
 	case !f.stuck:
 		f.stuck = true
-		w.log.Warn("a recorded picture cannot be moved: it is tried again at every look, and sent again if this program is started anew before; check the share, its space and the rights",
+		w.log.Warn("a recorded picture cannot be moved: it is tried again at every scan, and sent again if this program restarts first; check the share, its space and the rights",
 			"file", filepath.Join(w.cfg.Dir, f.name), "error", err)
 	}
 }

@@ -71,7 +71,7 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 	case errors.Is(err, errZeros):
 		if f.anew >= restlessLooks && !f.named {
 			f.named = true
-			w.log.Warn("a picture that is written anew at every look is not judged: it ends in zeros, so nobody can tell whether it is whole; write it as PNG, or rename it into place", "file", name)
+			w.log.Warn("a picture that is rewritten between all scans is not judged: it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place", "file", name)
 		}
 		return nil
 	case !late:
@@ -80,7 +80,7 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 		}
 		return nil
 	default:
-		return w.giveUp(name, f, fmt.Errorf("%w; the file has not changed for %v: let the program that writes it finish, or write it anew", err, w.cfg.GiveUp))
+		return w.giveUp(name, f, fmt.Errorf("%w; the file has not changed for %v: let the program that writes it finish, or write it again", err, w.cfg.GiveUp))
 	}
 }
 
@@ -92,7 +92,7 @@ func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
 	w.marks++
 	if f.anew >= restlessLooks && !f.restless {
 		f.restless = true
-		w.log.Warn("a picture is written anew at every look: what is there at a look is judged, what comes and goes in between is not; have each picture written under a name of its own",
+		w.log.Warn("a picture is rewritten between all scans: what is there at a scan is judged, what comes and goes in between is not; have each picture written under a name of its own",
 			"file", filepath.Join(w.cfg.Dir, name), "look_every", w.cfg.Poll)
 	}
 	out := &flight{name: name, info: f.info, sum: sumOf(data), restless: f.restless}

@@ -168,7 +168,7 @@ func TestWatchNeedsTwoLooksThatAgree(t *testing.T) {
 	b.want("a.jpg")
 }
 
-// One name that is written anew at every look would never be at rest.
+// One name that is rewritten between all scans would never be at rest.
 func TestWatchJudgesANameThatIsNeverAtRest(t *testing.T) {
 	b := newWatchBench(t, WatchConfig{GiveUp: 5 * time.Second})
 	picture := func(i int) []byte { return aJPEG(t, uint64(i/2)) } // each twice

@@ -25,7 +25,7 @@ type judged struct {
 	err error
 }
 
-// inspect gives a frame, as the door resolves it now, to an engine that waits for its model.
+// inspect gives a frame, as the server resolves it now, to an engine that waits for its model.
 func (s *fixture) inspect(deadline time.Time) <-chan judged {
 	s.t.Helper()
 	r, model, _ := s.Resolve("x")

@@ -64,7 +64,7 @@ func New(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regis
 		return nil, err
 	}
 	if m.list, err = memberlist.Create(mc); err != nil {
-		return nil, fmt.Errorf("listen for the cluster on %s: %w: is the port in use? Give another one in listen.cluster; where no address of this machine can be told, name it in cluster.advertise", cfg.Listen, err)
+		return nil, fmt.Errorf("listen for the cluster on %s: %w: is the port in use? Give another one in listen.cluster; where this machine's address cannot be detected, name it in cluster.advertise", cfg.Listen, err)
 	}
 	m.at = gossipAddress(m.list.LocalNode())
 	if m.host == "" {
@@ -175,7 +175,7 @@ func (m *Membership) updateSelf(change func(self *Member)) {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 	if err := m.describe(change); err != nil { // none of its callers makes it longer by more than a flag
-		m.log.Error("the cluster is not told what changed on this node", "error", err)
+		m.log.Error("the cluster could not be notified of this node's changes", "error", err)
 		return
 	}
 	_ = m.list.UpdateNode(time.Nanosecond) // it would wait until the news is out, and says here that it did not
@@ -206,7 +206,7 @@ func (m *Membership) Close(ctx context.Context) error {
 			farewell = max(min(farewell, time.Until(deadline)), time.Millisecond) // 0 would be for ever
 		}
 		if err := m.list.Leave(farewell); err != nil {
-			m.log.Info("nobody heard that this node leaves the cluster; the others find out by themselves", "error", err)
+			m.log.Info("no member acknowledged that this node leaves the cluster; they will detect it", "error", err)
 		}
 		m.logWriter.end()
 		m.closed = m.list.Shutdown()

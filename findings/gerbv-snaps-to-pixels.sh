@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # version:  gerbv 2.9.6
-# expected: with --antialias, a track of 0.15 mm covers the same area as a region of the same shape
-# seen:     at 10 px/mm the region is 0.15 mm wide and the track 0.20 mm: strokes are rounded to whole pixels
-# follows:  copper in a rendered template can be a pixel off, depending on how the CAD tool wrote it. Render finely.
+# expected: with --antialias, copper that is 1.5 px wide gets grey edges and keeps its width
+# seen:     at 10 px/mm a track and a region of 0.15 mm are both 0.20 mm wide: the geometry is rounded to whole pixels
+# follows:  copper in a rendered template can be a pixel off. Do not measure widths in it.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 
@@ -29,6 +29,6 @@ def width(name):
 
 print("expected: track and region 0.15 mm wide")
 print(f"seen:     gerbv 2.9.6: track {width('track')} mm, region {width('region')} mm")
-if (width("track"), width("region")) != ("0.20", "0.15"):
+if (width("track"), width("region")) != ("0.20", "0.20"):
     sys.exit("the behaviour has changed")
 PY

@@ -47,7 +47,7 @@ func (e *Engine) openPlanned(ctx context.Context, m *models.Model, l *loaded) er
 		if !errors.Is(err, inspection.ErrGolden) {
 			return err
 		}
-		log.Warn("the graph of the kept plan no longer gives the golden answers; the model is measured anew", "error", err)
+		log.Warn("the graph of the cached plan no longer gives the golden answers; the model is profiled again", "error", err)
 	}
 	p, err := e.measure(ctx, m, l, device)
 	switch {

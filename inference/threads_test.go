@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// However workers come and go: no more threads than there are, a run by all has them all, and everybody gets his turn.
+// However workers come and go: no more threads than there are, a run by all has them all, and each gets its turn.
 func TestThreadsAreNeverMoreThanThereAre(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		total := rapid.IntRange(1, 5).Draw(rt, "total")

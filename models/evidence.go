@@ -171,7 +171,7 @@ func (d *document) validateRoles(m *Manifest) {
 			d.errorf("output.tensors", "anomaly needs a map, a score or both: name the graph's outputs")
 		}
 		if len(m.Labels) > 1 {
-			d.errorf("labels", "%d labels: an anomaly model tells no kinds apart: give one, such as [anomaly]", len(m.Labels))
+			d.errorf("labels", "%d labels: an anomaly model has no defect classes: give one, such as [anomaly]", len(m.Labels))
 		}
 	}
 }

@@ -273,9 +273,9 @@ func (w *writable) laidByHand(u *Upload, m *Model) error {
 	there, err := load(w.root, u.name, u.version)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: %s@%s lies in the folder of models and is broken: remove it first: %w", inspection.ErrExists, u.name, u.version, err)
+		return fmt.Errorf("%w: %s@%s is in the model repository and is broken: remove it first: %w", inspection.ErrExists, u.name, u.version, err)
 	case there.Ref.Digest != m.Ref.Digest:
-		return fmt.Errorf("%w: %s@%s lies in the folder of models with other files (digest %.12s…, these have %.12s…): give this one a number of its own", inspection.ErrExists, u.name, u.version, there.Ref.Digest, m.Ref.Digest)
+		return fmt.Errorf("%w: %s@%s is in the model repository with other files (digest %.12s…, these have %.12s…): give this one a number of its own", inspection.ErrExists, u.name, u.version, there.Ref.Digest, m.Ref.Digest)
 	}
 	return nil
 }

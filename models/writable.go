@@ -32,7 +32,7 @@ type writable struct {
 // maxUploads is how many versions may be uploaded at the same time.
 const maxUploads = 4
 
-// What lies in the folder of models and is none: hidden, so that no scan takes it for one.
+// What is in the model repository and is none: hidden, so that no scan takes it for one.
 const (
 	uploadPrefix  = ".upload-"
 	removedPrefix = ".removed-"

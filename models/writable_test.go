@@ -124,7 +124,7 @@ func (s *shelf) active(name string) string {
 	return m.Ref.Version
 }
 
-// tree is what lies in the folder of models.
+// tree is what is in the model repository.
 func (s *shelf) tree() []string {
 	s.t.Helper()
 	var out []string

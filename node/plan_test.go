@@ -68,7 +68,7 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 	}
 	h.Start()
 	h.WaitReady()
-	if p := h.profile(false); p.GetCached() || !holds(h.Log(), "kept plan is passed over", filepath.Base(kept[0])) {
+	if p := h.profile(false); p.GetCached() || !holds(h.Log(), "cached plan is ignored", filepath.Base(kept[0])) {
 		t.Errorf("a damaged plan was used, or is not in the log: %v", p)
 	}
 }

@@ -176,7 +176,7 @@ func (d *mapped) outline(s *scratch, regions []region, seen []scored) []inspecti
 	return out
 }
 
-// wholeFrame is the box of a word on the whole picture.
+// wholeFrame is the box of a finding on the whole picture.
 func wholeFrame(p inspection.Placement) inspection.Box {
 	return inspection.Box{X2: float64(p.Width), Y2: float64(p.Height)}
 }

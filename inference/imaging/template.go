@@ -99,7 +99,7 @@ func (t *Template) Close() {
 // it was brought to its size by another filter.
 func (t *Template) sameSize(p *Picture) error {
 	if p.w != t.full.w || p.h != t.full.h {
-		return fmt.Errorf("%w: picture is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, region), or make the template anew", inspection.ErrImage, p.w, p.h, t.key, t.full.w, t.full.h)
+		return fmt.Errorf("%w: picture is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, region), or capture a new template", inspection.ErrImage, p.w, p.h, t.key, t.full.w, t.full.h)
 	}
 	return nil
 }

@@ -38,10 +38,10 @@ func (p *Planner) Lookup(key Key) (Plan, bool) {
 	case errors.Is(err, fs.ErrNotExist):
 		return Plan{}, false
 	case err != nil:
-		p.log.Warn("kept plan is passed over; the model is measured anew", "file", path, "error", err)
+		p.log.Warn("cached plan is ignored; the model is profiled again", "file", path, "error", err)
 		return Plan{}, false
 	case found.Contended && time.Since(found.Measured) > believed:
-		p.log.Info("kept plan was measured while other programs had the processor; the model is measured anew", "measured", found.Measured)
+		p.log.Info("cached plan was measured while other programs had the processor; the model is profiled again", "measured", found.Measured)
 		return Plan{}, false
 	}
 	return found, true

@@ -32,7 +32,7 @@ func (c Config) orDefault() Config {
 	return c
 }
 
-// Key is what a plan is true for. When any of it changes, the model is measured anew.
+// Key is what a plan is true for. When any of it changes, the model is profiled again.
 type Key struct {
 	Model   string `json:"model"`   // digest of the model version
 	Device  string `json:"device"`  // what runs it: cpu, cuda:0, ...

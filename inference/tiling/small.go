@@ -16,7 +16,7 @@ func (s *small) takes(other sighting) {
 }
 
 // dropSpecks removes the groups whose parts do not make a region together. An anomaly model that finds no region in a
-// tile speaks of the tile as a whole: where a part of one turns out to lie there, its word goes to that part.
+// tile speaks of the tile as a whole: where a part of one turns out to lie there, its finding goes to that part.
 func dropSpecks(all []sighting, gone []bool, score []float64, groups groups) {
 	members := map[int][]int{} // of groups with a small part
 	for i, s := range all {

@@ -1,4 +1,4 @@
-// People log in where the node asks who they are: each sees his own lines, and no other site acts for him.
+// People log in where the node asks who they are: they see their own lines, and no other site acts for them.
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -45,7 +45,7 @@ afterAll(async () => {
   rmSync(dir, { recursive: true, force: true })
 }, patience)
 
-test('a person logs in, sees his line alone, and logs out', { timeout: patience }, async () => {
+test('a person logs in, sees only their line, and logs out', { timeout: patience }, async () => {
   const context = await browser.newContext({ ignoreHTTPSErrors: true })
   context.setDefaultTimeout(patience)
   const page = await context.newPage(), asked = async (path: string, init?: RequestInit) => page.evaluate(async ([p, i]) => {

@@ -21,7 +21,7 @@ export const loginWanted = 'assay:login'
 /** An event of the window: somebody else may have logged in, in another tab. */
 export const userInDoubt = 'assay:user'
 
-/** Whom the node takes this browser's user for. Without a name he sits at the node's own machine, and says himself who he is. */
+/** The user's identity. Without a name, they are at the node's own machine and state their name themselves. */
 export interface Me { name: string; role: string; lines: string[] }
 
 const path = encodeURIComponent

@@ -4,7 +4,7 @@ import type { Board } from './board.ts'
 export interface Queue {
   /** Oldest first, for parts wait in that order. Boards that were decided here stay until the page is loaded again. */
   boards: Board[]
-  /** Came, and waits until the operator asks for it: nothing moves under his eyes. */
+  /** Came, and waits until the operator asks for it: nothing moves while they look. */
   arrived: Board[]
   /** The node has more boards than were fetched. */
   more: boolean

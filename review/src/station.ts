@@ -10,7 +10,7 @@ import type { Box, ClassRule, Recipe } from './wire.ts'
 const pageSize = 200, near = 50
 const every = 3000 // milliseconds between two looks at the node
 
-/** Where the operator was when he said something: undo leads back there. */
+/** Where the operator was at a decision: undo leads back there. */
 interface Step { saying: string; author: string; board: string; call: number; words: string[] }
 
 /** A decision that waits for its author's confirmation, with the board as it was shown. */

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'react'
 import { loginWanted, user, userInDoubt, type Me } from './node.ts'
 
-/** Whom the node takes the user for: undefined until it has said so, null where he has to log in. */
+/** The user's identity: undefined until the node has answered, null if a login is needed. */
 export function useMe(): [Me | null | undefined, (me: Me) => void] {
   const [me, setMe] = useState<Me | null>()
   useEffect(() => {
@@ -11,7 +11,7 @@ export function useMe(): [Me | null | undefined, (me: Me) => void] {
       const got = await user.me().catch(() => undefined)
       if (over) return
       if (got) setMe(got)
-      else timer = setTimeout(() => void ask(), 2000) // it is away, or he logs in meanwhile
+      else timer = setTimeout(() => void ask(), 2000) // it is away, or the user logs in meanwhile
     }
     addEventListener(loginWanted, stranger)
     const again = () => { clearTimeout(timer); void ask() }

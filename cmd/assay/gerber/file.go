@@ -114,3 +114,23 @@ func split(text string) (commands []string) {
 	}
 	return commands
 }
+
+// macroComment matches a macro's comment primitive.
+var macroComment = regexp.MustCompile(`\*0[^*]*`)
+
+// geometry returns the checked commands without comments and attributes. gerbv 2.9.6 reports every X2 attribute as
+// critical, which would bury its real warnings.
+func (f *file) geometry() (text []byte) {
+	for _, c := range f.commands {
+		switch {
+		case c == "", strings.HasPrefix(c, "%T"), strings.HasPrefix(c, "G04"), neutral.MatchString(c):
+		case strings.HasPrefix(c, "%AM"):
+			text = append(text, strings.ReplaceAll(macroComment.ReplaceAllString(c, ""), "*", "*\n")+"%\n"...)
+		case c[0] == '%':
+			text = append(text, c+"*%\n"...)
+		default:
+			text = append(text, c+"*\n"...)
+		}
+	}
+	return text
+}

@@ -69,7 +69,7 @@ func TestOutlineBounds(t *testing.T) {
 // A board of 20 x 10 mm far from the origin, with one pad of 2 x 1 mm that is 3 mm from the left and 2 mm from the top.
 const (
 	edge = "X30000Y-27000D02* X32000D01* Y-26000D01* X30000D01* Y-27000D01*"
-	pad  = "%ADD11R,2X1*% D11* X30400Y-26250D03*"
+	pad  = "%AMBox* 0 a comment* 0 $1 is the width* 21,1,$1,$2,0,0,0*% %TA.AperFunction,SMDPad*% %ADD11Box,2X1*% D11* X30400Y-26250D03*"
 )
 
 func TestRenderPlacesCopperToThePixel(t *testing.T) {

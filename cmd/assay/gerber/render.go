@@ -46,7 +46,7 @@ func Render(ctx context.Context, o Options) (template *image.Gray, warnings stri
 	if o.Size, err = o.size(b); err != nil {
 		return nil, "", err
 	}
-	if template, warnings, err = runGerbv(ctx, o, b); err != nil {
+	if template, warnings, err = runGerbv(ctx, layer, o, b); err != nil {
 		return nil, "", err
 	}
 	if slices.Min(template.Pix) == slices.Max(template.Pix) {
@@ -81,20 +81,23 @@ func (o Options) size(b bounds) (image.Point, error) {
 	return image.Pt(int(w), int(h)), nil
 }
 
-func runGerbv(ctx context.Context, o Options, b bounds) (*image.Gray, string, error) {
+func runGerbv(ctx context.Context, layer *file, o Options, b bounds) (*image.Gray, string, error) {
 	dir, err := os.MkdirTemp("", "assay-gerber")
 	if err != nil {
 		return nil, "", err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	out, dpi := filepath.Join(dir, "layer.png"), o.Scale*mmPerInch
+	in, out, dpi := filepath.Join(dir, "layer.gbr"), filepath.Join(dir, "layer.png"), o.Scale*mmPerInch
+	if err := os.WriteFile(in, layer.geometry(), 0o600); err != nil {
+		return nil, "", err
+	}
 	w, h := float64(o.Size.X), float64(o.Size.Y)
 	left, bottom := (b.left+b.right-w/o.Scale)/2, (b.bottom+b.top-h/o.Scale)/2
 	cmd := exec.CommandContext(ctx, "gerbv", "--export=png", "--output="+out, fmt.Sprintf("--dpi=%.4f", dpi),
 		"--antialias", "--border=0", "--foreground=#000000ff", "--background=#ffffff",
 		fmt.Sprintf("--origin=%.5fx%.5f", left/mmPerInch, bottom/mmPerInch),
 		// gerbv rounds the size down to pixels, so ask for a little more.
-		fmt.Sprintf("--window_inch=%.5fx%.5f", (w+0.01)/dpi+1e-5, (h+0.01)/dpi+1e-5), "--", o.Layer)
+		fmt.Sprintf("--window_inch=%.5fx%.5f", (w+0.01)/dpi+1e-5, (h+0.01)/dpi+1e-5), in)
 	cmd.Env = append(os.Environ(), "LC_ALL=C") // the numbers above have decimal points
 	printed, err := cmd.CombinedOutput()
 	printed = bytes.TrimSpace(printed)

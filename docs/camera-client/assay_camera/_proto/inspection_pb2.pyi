@@ -111,14 +111,26 @@ class RecipeTerms(_message.Message):
     def __init__(self, name: _Optional[str] = ..., recipe: _Optional[_Union[_types_pb2.RecipeRef, _Mapping]] = ..., fallback: _Optional[_Union[_types_pb2.Verdict, str]] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ...) -> None: ...
 
 class Frame(_message.Message):
-    __slots__ = ("header", "job", "image")
+    __slots__ = ("header", "job", "shared", "image")
     HEADER_FIELD_NUMBER: _ClassVar[int]
     JOB_FIELD_NUMBER: _ClassVar[int]
+    SHARED_FIELD_NUMBER: _ClassVar[int]
     IMAGE_FIELD_NUMBER: _ClassVar[int]
     header: FrameHeader
     job: Job
+    shared: SharedImage
     image: bytes
-    def __init__(self, header: _Optional[_Union[FrameHeader, _Mapping]] = ..., job: _Optional[_Union[Job, _Mapping]] = ..., image: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, header: _Optional[_Union[FrameHeader, _Mapping]] = ..., job: _Optional[_Union[Job, _Mapping]] = ..., shared: _Optional[_Union[SharedImage, _Mapping]] = ..., image: _Optional[bytes] = ...) -> None: ...
+
+class SharedImage(_message.Message):
+    __slots__ = ("pool", "slot", "size")
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SIZE_FIELD_NUMBER: _ClassVar[int]
+    pool: bytes
+    slot: int
+    size: int
+    def __init__(self, pool: _Optional[bytes] = ..., slot: _Optional[int] = ..., size: _Optional[int] = ...) -> None: ...
 
 class Job(_message.Message):
     __slots__ = ("key", "recipe_digest", "model_digest", "time_left")
