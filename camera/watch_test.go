@@ -193,7 +193,7 @@ func TestWatchJudgesANameThatIsNeverAtRest(t *testing.T) {
 			t.Errorf("one picture was taken %d times, want once", n)
 		}
 	}
-	if got := strings.Count(b.log.String(), "written anew"); got != 1 {
+	if got := strings.Count(b.log.String(), "rewritten between"); got != 1 {
 		t.Errorf("the log says %d times that not all are judged, want once:\n%s", got, &b.log)
 	}
 	for range 8 { // the writer has stopped

@@ -136,7 +136,7 @@ func TestAPlanRemembersTheGraphsThatAreWrong(t *testing.T) {
 	}
 
 	other := &oracle{wrong: []string{"default", "half"}, ran: map[string]int{}}
-	if _, log, err := heldOracle(t, other, kept, "int8", "half"); err != nil || other.opened[len(other.opened)-1] != "int8" || !strings.Contains(log.String(), "measured anew") {
+	if _, log, err := heldOracle(t, other, kept, "int8", "half"); err != nil || other.opened[len(other.opened)-1] != "int8" || !strings.Contains(log.String(), "profiled again") {
 		t.Errorf("the kept graph became wrong: got %v after %v; want int8, and the log to say so:\n%s", err, other.opened, log)
 	}
 }

@@ -95,7 +95,7 @@ func TestABadFileIsPassedOverAndReplaced(t *testing.T) {
 		if got, ok := p.Lookup(someKey); ok {
 			t.Errorf("%s: got the plan %+v, want none", name, got)
 		}
-		if n := strings.Count(log.String(), "passed over"); n != 1 {
+		if n := strings.Count(log.String(), "is ignored"); n != 1 {
 			t.Errorf("%s: logged %q, want one line that it is passed over", name, &log)
 		}
 	}

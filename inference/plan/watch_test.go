@@ -74,7 +74,7 @@ func TestDriftIsSaidOnceWhenItLasts(t *testing.T) {
 		w.runs(40*time.Second, true, 3*ms)
 		says("twice as fast", true, 3)
 		w.Replan(w.plan)
-		says("measured anew", false, 3)
+		says("profiled again", false, 3)
 	})
 }
 
