@@ -17,11 +17,11 @@ const (
 // reportAt is the recipes' floor of what is reported.
 const reportAt = 0.05
 
-// checker compares served answers with what the raw model found in the same picture, by each of its graphs: which of
+// checker compares served answers with what the raw model found in the same image, by each of its graphs: which of
 // them a node runs is its own choice.
-type checker [][][]inspection.Candidate // by graph, then picture
+type checker [][][]inspection.Candidate // by graph, then image
 
-// right reports whether an answer names what was expected of a picture, all of it and nothing else. What lies at the
+// right reports whether an answer names what was expected of an image, all of it and nothing else. What lies at the
 // floor may be there or not.
 func (c checker) right(picture int, a *assayv1.Answer) bool {
 	j := proto.ToJudgement(a.GetJudgement())

@@ -128,7 +128,7 @@ func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps 
 	return nodes, nil
 }
 
-// napOptions has new pictures at each call: stayRecipe refuses one that ended the camera's measurement before.
+// napOptions has new images at each call: stayRecipe refuses one that ended the camera's measurement before.
 func napOptions() load.Options {
 	pictures := paintedFrames(128, 3)
 	for i, p := range pictures {

@@ -24,7 +24,7 @@ type peer struct {
 	name, version string
 	packaged      string   // its name on PyPI
 	command       []string // in its environment's bin
-	path          string   // where pictures are posted
+	path          string   // where images are posted
 	settings      []string // that are tried, each some of WORKERS, BATCH and WAIT_MS
 	triton        bool     // it speaks KServe's protocol: its requests say what the bytes are
 }
@@ -87,16 +87,16 @@ func lastError(log string) string {
 	return "its log names no error"
 }
 
-// body is a request that carries a picture.
+// body is a request that carries an image.
 func (p peer) body(jpeg []byte) []byte {
 	if !p.triton {
 		return jpeg
 	}
 	head := p.head(len(jpeg))
-	return append(binary.LittleEndian.AppendUint32([]byte(head), uint32(len(jpeg))), jpeg...) //nolint:gosec // a picture of some kB
+	return append(binary.LittleEndian.AppendUint32([]byte(head), uint32(len(jpeg))), jpeg...) //nolint:gosec // an image of some kB
 }
 
-// head is what KServe's protocol puts before the bytes of a picture: a batch of one.
+// head is what KServe's protocol puts before the bytes of an image: a batch of one.
 func (p peer) head(size int) string {
 	return fmt.Sprintf(`{"inputs":[{"name":"image","datatype":"BYTES","shape":[1,1],"parameters":{"binary_data_size":%8d}}]}`, 4+size)
 }
@@ -134,7 +134,7 @@ type server struct {
 // starts is how often a peer may try to start: pytriton's processes sometimes miss each other.
 const starts = 3
 
-// serve starts a peer with a setting and waits until it answers a picture.
+// serve starts a peer with a setting and waits until it answers an image.
 func (p peer) serve(ctx context.Context, c PeersConfig, setting string, scaled bool, picture []byte) (s *server, err error) {
 	for range starts {
 		if s, err = p.try(ctx, c, setting, scaled, picture); err == nil || ctx.Err() != nil {

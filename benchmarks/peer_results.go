@@ -18,10 +18,10 @@ type PeerColumn struct {
 	Name    string    `json:"name"`
 	Setting string    `json:"setting,omitempty"` // the best of the sweep
 	Missing string    `json:"missing,omitempty"` // why there are no figures
-	Rates   []float64 `json:"frames_per_s"`      // right answers, with 16 pictures in flight
+	Rates   []float64 `json:"frames_per_s"`      // right answers, with 16 images in flight
 	Scaled  []float64 `json:"frames_per_s_scaled,omitempty"`
 	CPU     []float64 `json:"cpu_ms_per_frame"`
-	InTime  []float64 `json:"right_in_time"` // share of all pictures of a timetable
+	InTime  []float64 `json:"right_in_time"` // share of all images of a timetable
 	Memory  int64     `json:"memory_bytes"`
 	Wrong   int       `json:"wrong,omitempty"` // answered wrong or never, with 16 in flight
 	Late    int       `json:"late,omitempty"`  // timetables that the generator itself was late with
@@ -116,7 +116,7 @@ func (r *PeerResults) Notes() (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s ran with %s, the best of those that were tried", c.Name, c.Setting))
 		}
 		if c.Wrong > 0 {
-			notes = append(notes, fmt.Sprintf("%s: %d pictures were answered wrong or never; they do not count", c.Name, c.Wrong))
+			notes = append(notes, fmt.Sprintf("%s: %d images were answered wrong or never; they do not count", c.Name, c.Wrong))
 		}
 		if c.Late > 0 {
 			notes = append(notes, fmt.Sprintf("%s: in %d of %d timetables the generator itself was late (p99 above 1 ms)", c.Name, c.Late, r.Rounds))
@@ -127,7 +127,7 @@ func (r *PeerResults) Notes() (notes []string) {
 		"against ours: it writes each verdict to disk before it answers, and the peers write nothing (ours, not recording, shows what that costs)",
 		"for ours: it speaks gRPC to a client of this project, the peers HTTP to Go's; each peer's CPU includes its HTTP server, and so does ours",
 		"for ours: it decodes at a quarter of the size; the line with scaled decoding lets the peers do the same (cv2.IMREAD_REDUCED_GRAYSCALE_4)",
-		"for the peers: a picture whose deadline is over before one of 16 connections is free is not sent, so no queue grows without end in them",
+		"for the peers: an image whose deadline is over before one of 16 connections is free is not sent, so no queue grows without end in them",
 	)
 }
 

@@ -36,7 +36,7 @@ func (c PeersConfig) models() string { return filepath.Join(c.Dir, "models") }
 func (c PeersConfig) graph() string { return filepath.Join(c.Dir, steelModel+".onnx") }
 
 const (
-	// peerBudget is the deadline of the pictures that come by a timetable, and peerLoad their rate as a share of what
+	// peerBudget is the deadline of the images that come by a timetable, and peerLoad their rate as a share of what
 	// ours can do.
 	peerBudget = 50 * time.Millisecond
 	peerLoad   = 0.9
@@ -287,7 +287,7 @@ func (r *comparison) serve(ctx context.Context, p peer, setting string, scaled b
 	return &theirs{s, s.poster(r.work.jpegs, r.work.right, inFlight)}, nil
 }
 
-// round gives everyone a turn with all pictures in flight, then everyone one by the same timetable. Every other round
+// round gives everyone a turn with all images in flight, then everyone one by the same timetable. Every other round
 // goes backwards.
 func (r *comparison) round(ctx context.Context, number int) error {
 	order := slices.Clone(r.all)

@@ -48,7 +48,7 @@ func TestTritonsRequestSaysHowLongItsPartsAre(t *testing.T) {
 	}
 }
 
-// answering returns a poster to a server that says the first byte of a picture, after wait.
+// answering returns a poster to a server that says the first byte of an image, after wait.
 func answering(t *testing.T, wait func(), window int) *poster {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -86,12 +86,12 @@ func TestPosterKeepsItsWindowFull(t *testing.T) {
 	}
 	for _, o := range out {
 		if !o.Answered || !o.Judged || o.Correct != (o.Picture == 0) {
-			t.Errorf("got %+v; want it answered, and picture 1 wrong", o)
+			t.Errorf("got %+v; want it answered, and image 1 wrong", o)
 		}
 	}
 }
 
-// One connection, held by the first picture until the others are too late: they are not sent.
+// One connection, held by the first image until the others are too late: they are not sent.
 func TestPosterDoesNotSendWhatIsTooLate(t *testing.T) {
 	const budget = 5 * time.Millisecond
 	p := answering(t, func() { <-time.After(4 * budget) }, 1)
@@ -105,7 +105,7 @@ func TestPosterDoesNotSendWhatIsTooLate(t *testing.T) {
 	}
 }
 
-// A connection that breaks costs its picture and not the run; a server that answers nothing is an error.
+// A connection that breaks costs its image and not the run; a server that answers nothing is an error.
 func TestPosterGoesOnWhenAConnectionBreaks(t *testing.T) {
 	var n atomic.Int64
 	p := answering(t, func() {
@@ -116,7 +116,7 @@ func TestPosterGoesOnWhenAConnectionBreaks(t *testing.T) {
 	table := load.Schedule{{At: 0}, {At: 1}, {At: 2}}
 	out, err := p.open(t.Context(), table, time.Minute)
 	if r := load.NewReport(out); err != nil || r.Answered != 2 || r.Missing != 1 {
-		t.Errorf("got %+v, %v; want two answers and one picture without", r, err)
+		t.Errorf("got %+v, %v; want two answers and one image without", r, err)
 	}
 	p = answering(t, func() { panic(http.ErrAbortHandler) }, 1)
 	if _, err := p.open(t.Context(), table, time.Minute); err == nil {
@@ -167,9 +167,9 @@ func TestDrawnStripsHaveSeveralClasses(t *testing.T) {
 		size += len(w.jpegs[i]) / len(w.jpegs)
 	}
 	if len(w.right) != picturesOfEach || len(kinds) < 3 {
-		t.Errorf("got %d pictures of classes %v, want %d of three or more", len(w.right), kinds, picturesOfEach)
+		t.Errorf("got %d images of classes %v, want %d of three or more", len(w.right), kinds, picturesOfEach)
 	}
-	t.Logf("%d bytes a picture, classes %v", size, kinds)
+	t.Logf("%d bytes an image, classes %v", size, kinds)
 }
 
 // A peer that is not there is named, and the others are compared.

@@ -15,21 +15,21 @@ import (
 // cell is the side in px of what the benchmarks' networks answer for, see models/make.py.
 const cell = 32
 
-// picturesOfEach is how many different pictures a benchmark sends round and round.
+// picturesOfEach is how many different images a benchmark sends round and round.
 const picturesOfEach = 32
 
-// hotEvery is how many pictures there are to one with a hot cell, which fails; all others pass.
+// hotEvery is how many images there are to one with a hot cell, which fails; all others pass.
 const hotEvery = 16
 
-// painted is a picture with cells that the networks must find.
+// painted is an image with cells that the networks must find.
 type painted struct {
 	pix        []byte
 	components int
 	hot, warm  []image.Point // cells
 }
 
-// paint draws noise of size x size px with a few cells that stand out: warm in every picture, hot in one of hotEvery.
-// A grey picture has no hot ones.
+// paint draws noise of size x size px with a few cells that stand out: warm in every image, hot in one of hotEvery.
+// A grey image has no hot ones.
 func paint(size, components, index int) painted {
 	r := rand.New(rand.NewPCG(uint64(index), uint64(size)))
 	p := painted{pix: make([]byte, size*size*components), components: components}
@@ -78,7 +78,7 @@ func rawFrame(pix []byte, w, h, components int) inspection.Frame {
 	}}
 }
 
-// paintedFrames are raw pictures of a network's own size.
+// paintedFrames are raw images of a network's own size.
 func paintedFrames(size, components int) []inspection.Frame {
 	frames := make([]inspection.Frame, picturesOfEach)
 	for i := range frames {
@@ -87,7 +87,7 @@ func paintedFrames(size, components int) []inspection.Frame {
 	return frames
 }
 
-// blownUp draws a painted picture of the size of a network's input at w x h px.
+// blownUp draws a painted image of the size of a network's input at w x h px.
 func blownUp(size, components, index, w, h int) []byte {
 	small := paint(size, components, index)
 	pix := make([]byte, w*h*components)
@@ -100,7 +100,7 @@ func blownUp(size, components, index, w, h int) []byte {
 	return pix
 }
 
-// largeFrames are n raw grey pictures of w x h px.
+// largeFrames are n raw grey images of w x h px.
 func largeFrames(w, h, n int) []inspection.Frame {
 	frames := make([]inspection.Frame, n)
 	for i := range frames {
@@ -127,7 +127,7 @@ func jpegFrames(w, h, n, quality int) ([]inspection.Frame, error) {
 	return frames, nil
 }
 
-// boardFrames are raw grey pictures of rendered boards with the templates that they are compared with.
+// boardFrames are raw grey images of rendered boards with the templates that they are compared with.
 func boardFrames(series *synthetic.Series) ([]inspection.Frame, []inspection.Template, error) {
 	frames := make([]inspection.Frame, picturesOfEach)
 	for i := range frames {

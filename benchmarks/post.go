@@ -14,19 +14,19 @@ import (
 	"github.com/assay-vision/assay/camera/load"
 )
 
-// poster loads a server that takes a picture by HTTP and answers with the number of its class, as camera/load loads a
+// poster loads a server that takes an image by HTTP and answers with the number of its class, as camera/load loads a
 // node.
 type poster struct {
 	client *http.Client
 	url    string
 	header http.Header
-	bodies [][]byte // by picture
-	right  []int    // the class of each picture
+	bodies [][]byte // by image
+	right  []int    // the class of each image
 	read   func(answer []byte) (class int, err error)
 	window int // requests in flight at most, each on a connection that stays open
 }
 
-// post sends a picture and reports whether it was answered, and by the right class.
+// post sends an image and reports whether it was answered, and by the right class.
 func (p *poster) post(ctx context.Context, picture int) (answered, correct bool, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, bytes.NewReader(p.bodies[picture]))
 	if err != nil {
@@ -49,7 +49,7 @@ func (p *poster) post(ctx context.Context, picture int) (answered, correct bool,
 	return true, err == nil && class == p.right[picture], err
 }
 
-// outcome sends a picture and says what became of it.
+// outcome sends an image and says what became of it.
 func (p *poster) outcome(ctx context.Context, start time.Time, o load.Outcome) (load.Outcome, error) {
 	var err error
 	o.Answered, o.Correct, err = p.post(ctx, o.Picture)
@@ -91,7 +91,7 @@ func (p *poster) open(ctx context.Context, table load.Schedule, budget time.Dura
 }
 
 // together runs work once for each connection of the window and gathers what all of them add. A request that failed is
-// a picture without an answer; the error is of a server that answered none.
+// an image without an answer; the error is of a server that answered none.
 func (p *poster) together(work func(add func(load.Outcome, error))) (all []load.Outcome, err error) {
 	var mu sync.Mutex
 	var connections sync.WaitGroup

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The light pictures of P10d: grey JPEGs of about 57 kB.
+// The light images of P10d: grey JPEGs of about 57 kB.
 const (
 	lightSide    = 640 // px
 	lightQuality = 50
@@ -32,7 +32,7 @@ func lightFrames() ([]inspection.Frame, error) {
 	return frames, nil
 }
 
-// recordingInTime is P10d: the share of light pictures that are judged right within 50 ms at 0.9 of the capacity, over
+// recordingInTime is P10d: the share of light images that are judged right within 50 ms at 0.9 of the capacity, over
 // that of the node that forgets, on the same timetable.
 func recordingInTime(ctx context.Context, s *suite) error {
 	w, err := s.load(ctx, "steel")

@@ -2,7 +2,7 @@ package benchmarks
 
 import "testing"
 
-// TestLightPicturesAreLight holds the pictures of P10d to what a small camera sends: what decoding takes hangs on it.
+// TestLightPicturesAreLight holds the images of P10d to what a small camera sends: what decoding takes hangs on it.
 func TestLightPicturesAreLight(t *testing.T) {
 	frames, err := lightFrames()
 	if err != nil {
@@ -10,7 +10,7 @@ func TestLightPicturesAreLight(t *testing.T) {
 	}
 	for i, f := range frames {
 		if size := f.Image.Data.Len(); size < 50_000 || size > 65_000 {
-			t.Errorf("picture %d has %d bytes, want 50 to 65 kB", i, size)
+			t.Errorf("image %d has %d bytes, want 50 to 65 kB", i, size)
 		}
 	}
 }

@@ -137,12 +137,12 @@ func newResults(cfg Config) *Results {
 		Date: time.Now().UTC().Format(time.RFC3339), CPU: hostCPU(), Cores: cores(), Kernel: firstLine("/proc/sys/kernel/osrelease"), Go: runtime.Version(),
 		LoadBy: [2]string{firstLine("/proc/loadavg")}, Pairs: cfg.Pairs, Unit: cfg.Unit.String(),
 		Notes: map[string]string{
-			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: {pass: none}); one of 16 conv pictures fails, and its image is kept",
+			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: {pass: none}); one of 16 conv images fails, and its image is kept",
 			"client":    "camera/load in the benchmark's process, on the same cores, over the node's Unix socket (P8a: loopback TCP)",
 			"generator": generator(),
 			"latency":   "from when a frame was due; the frame carries what is left of its budget, less 1 ms",
 			"void":      "a pair is void when the comparison before and after it differs by more than 10 % of the smaller, a run when the generator's p99 lag is above 1 ms or, but for P3, P4 and P6, an answer was not the model's right one",
-			"answers":   "each is compared with what the raw loop found in the same picture; a wrong or missing one is a miss in P3, P4 and P6",
+			"answers":   "each is compared with what the raw loop found in the same image; a wrong or missing one is a miss in P3, P4 and P6",
 		},
 	}
 }

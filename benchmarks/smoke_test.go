@@ -93,7 +93,7 @@ func (w testWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestNetworksFindWhatWasPainted holds the networks, which are made by a script, to the pictures, which are drawn here:
+// TestNetworksFindWhatWasPainted holds the networks, which are made by a script, to the images, which are drawn here:
 // the right answers that served ones are compared with are right themselves.
 func TestNetworksFindWhatWasPainted(t *testing.T) {
 	models, err := filepath.Abs("models")
@@ -120,7 +120,7 @@ func TestNetworksFindWhatWasPainted(t *testing.T) {
 		for i := range frames {
 			p := paint(tc.size, tc.components, i)
 			if string(samples[i]) != string(p.pix) {
-				t.Errorf("%s picture %d: the network is not fed the bytes as they are sent", tc.name, i)
+				t.Errorf("%s image %d: the network is not fed the bytes as they are sent", tc.name, i)
 			}
 			want := map[string]int{"hot": len(p.hot), "warm": len(p.warm)}
 			for _, c := range found[i] {
@@ -130,16 +130,16 @@ func TestNetworksFindWhatWasPainted(t *testing.T) {
 				}
 			}
 			if want["hot"] != 0 || want["warm"] != 0 {
-				t.Errorf("%s picture %d: %d hot and %d warm cells were painted, the network found %+v", tc.name, i, len(p.hot), len(p.warm), found[i])
+				t.Errorf("%s image %d: %d hot and %d warm cells were painted, the network found %+v", tc.name, i, len(p.hot), len(p.warm), found[i])
 			}
 		}
 		if len(boxes) < len(frames) {
-			t.Errorf("%s: %d different boxes in %d pictures: the convolutions do not show in the answers", tc.name, len(boxes), len(frames))
+			t.Errorf("%s: %d different boxes in %d images: the convolutions do not show in the answers", tc.name, len(boxes), len(frames))
 		}
 	}
 }
 
-// TestLargePicturesShowTheSameCells holds pictures of another size, and JPEGs, to what was painted.
+// TestLargePicturesShowTheSameCells holds images of another size, and JPEGs, to what was painted.
 func TestLargePicturesShowTheSameCells(t *testing.T) {
 	models, err := filepath.Abs("models")
 	if err != nil {
@@ -166,13 +166,13 @@ func TestLargePicturesShowTheSameCells(t *testing.T) {
 		for i := range tc.frames {
 			p := paint(tc.size, tc.components, tc.first+i)
 			if len(found[i]) != len(p.hot)+len(p.warm) {
-				t.Errorf("%s picture %d: %d cells were painted, the network found %+v", tc.name, i, len(p.hot)+len(p.warm), found[i])
+				t.Errorf("%s image %d: %d cells were painted, the network found %+v", tc.name, i, len(p.hot)+len(p.warm), found[i])
 			}
 			wide, high := tc.w*cell/float64(tc.size), tc.h*cell/float64(tc.size)
 			for _, at := range append(p.hot, p.warm...) {
 				x, y := (float64(at.X)+0.5)*wide, (float64(at.Y)+0.5)*high
 				if !slices.ContainsFunc(found[i], func(c inspection.Candidate) bool { return c.Box.X1 < x && x < c.Box.X2 && c.Box.Y1 < y && y < c.Box.Y2 }) {
-					t.Errorf("%s picture %d: nothing was found at %v, %v: %+v", tc.name, i, x, y, found[i])
+					t.Errorf("%s image %d: nothing was found at %v, %v: %+v", tc.name, i, x, y, found[i])
 				}
 			}
 		}

@@ -210,7 +210,7 @@ func TestAnswersAreCompared(t *testing.T) {
 	box := inspection.Box{X1: 10, Y1: 10, X2: 40, Y2: 40}
 	c := checker{
 		{{{Class: "warm", Score: 0.9, Box: box}, {Class: "warm", Score: 0.051, Box: box}}},
-		{{{Class: "cold", Score: 0.6, Box: box}}}, // what the other graph finds in the same picture
+		{{{Class: "cold", Score: 0.6, Box: box}}}, // what the other graph finds in the same image
 	}
 	good := inspection.Defect{Class: "warm", Score: 0.905, Box: inspection.Box{X1: 10.4, Y1: 10, X2: 40, Y2: 39.5}}
 	with := func(change func(*inspection.Defect)) inspection.Defect {

@@ -21,9 +21,9 @@ import (
 const steelModel = "steel"
 
 const (
-	steelSide    = 640 // px of a picture
+	steelSide    = 640 // px of an image
 	steelQuality = 85  // gives about 55 kB
-	// sure is the least score of a picture's class, so that no way to decode or resize it makes another class of it.
+	// sure is the least score of an image's class, so that no way to decode or resize it makes another class of it.
 	sure = 0.6
 )
 
@@ -32,11 +32,11 @@ type steelWork struct {
 	graph   []byte // the model's fastest here, which a node takes too
 	frames  []inspection.Frame
 	jpegs   [][]byte
-	right   []int // by picture, into classes
+	right   []int // by image, into classes
 	classes []string
 }
 
-// newSteelWork draws pictures that each graph of the classifier is sure of, decoded in full and smaller.
+// newSteelWork draws images that each graph of the classifier is sure of, decoded in full and smaller.
 func newSteelWork(ctx context.Context, dir string) (*steelWork, error) {
 	m, err := raw.Open(dir, steelModel)
 	if err != nil {
@@ -45,7 +45,7 @@ func newSteelWork(ctx context.Context, dir string) (*steelWork, error) {
 	w := &steelWork{classes: m.Labels()}
 	for seed := uint64(1); len(w.frames) < picturesOfEach; seed++ {
 		if seed > 20*picturesOfEach {
-			return nil, fmt.Errorf("%s is sure of %d drawn pictures only: draw others", steelModel, len(w.frames))
+			return nil, fmt.Errorf("%s is sure of %d drawn images only: draw others", steelModel, len(w.frames))
 		}
 		picture := strip(seed)
 		var b bytes.Buffer
@@ -86,7 +86,7 @@ func (w *steelWork) agreed(answers [][]inspection.Candidate) int {
 	return slices.Index(w.classes, class)
 }
 
-// write writes the classifier's graph for the peers, and the recipe for nodes: all pictures pass, so that none is kept.
+// write writes the classifier's graph for the peers, and the recipe for nodes: all images pass, so that none is kept.
 func (w *steelWork) write(graph, recipes string) error {
 	if err := os.WriteFile(graph, w.graph, 0o600); err != nil {
 		return err

@@ -11,9 +11,9 @@ import (
 
 // subject is a server that is compared: a node or a peer.
 type subject interface {
-	// closed keeps inFlight pictures with the server for length.
+	// closed keeps inFlight images with the server for length.
 	closed(ctx context.Context, length time.Duration) ([]load.Outcome, error)
-	// open sends pictures by a timetable, each with a deadline.
+	// open sends images by a timetable, each with a deadline.
 	open(ctx context.Context, table load.Schedule, budget time.Duration) ([]load.Outcome, error)
 	pids() []int
 	// rest stops the server while others are measured, and wake lets it go on.
@@ -22,10 +22,10 @@ type subject interface {
 	stop()
 }
 
-// inFlight is how many pictures a server has at once.
+// inFlight is how many images a server has at once.
 const inFlight = 16
 
-// ours is a node with the pictures that it is sent.
+// ours is a node with the images that it is sent.
 type ours struct {
 	*child
 	cameras *load.Client
@@ -65,7 +65,7 @@ func (o *ours) stop() {
 	o.child.stop()
 }
 
-// theirs is a peer with the pictures that it is sent.
+// theirs is a peer with the images that it is sent.
 type theirs struct {
 	*server
 	*poster
@@ -74,7 +74,7 @@ type theirs struct {
 func (t *theirs) pids() []int { return familyOf(t.cmd.Process.Pid) }
 
 // Some peers look for work thousands of times a second while there is none. Connections do not last: when it goes on, a
-// server closes those that were idle for too long, just as the first pictures come.
+// server closes those that were idle for too long, just as the first images come.
 func (t *theirs) rest() {
 	t.client.CloseIdleConnections()
 	signal(t.pids(), syscall.SIGSTOP)

@@ -78,7 +78,7 @@ type suite struct {
 	id     string // of the benchmark under way
 }
 
-// workload is a model with its pictures and right answers.
+// workload is a model with its images and right answers.
 type workload struct {
 	name    string
 	network string // the model, and the recipe that names it
@@ -206,7 +206,7 @@ func kinds() map[string]kind {
 	}
 }
 
-// load returns a model with its pictures, made and swept when it is first asked for.
+// load returns a model with its images, made and swept when it is first asked for.
 func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	if w := s.loads[name]; w != nil {
 		return w, nil
@@ -293,7 +293,7 @@ func (w *workload) options() load.Options {
 	return load.Options{Pictures: w.frames, Check: w.check.right, Margin: time.Millisecond}
 }
 
-// other is the workload's model on other pictures.
+// other is the workload's model on other images.
 func (w *workload) other(frames []inspection.Frame) (*workload, error) {
 	o := *w
 	o.frames = frames

@@ -15,19 +15,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// FramesCSV is the name under which a folder of pictures may keep what is known of each.
+// FramesCSV is the name under which a folder of images may keep what is known of each.
 const FramesCSV = "frames.csv"
 
-// FolderConfig says which pictures a Folder yields.
+// FolderConfig says which images a Folder yields.
 type FolderConfig struct {
-	// Dir is the folder of the pictures.
+	// Dir is the folder of the images.
 	Dir string
-	// Files are single pictures, by path, instead of a folder.
+	// Files are single images, by path, instead of a folder.
 	Files []string
 	// CSV is the path of a table of frames; empty means frames.csv in Dir where there is one. Its rows choose the
-	// pictures and their order. See ReadFramesCSV.
+	// images and their order. See ReadFramesCSV.
 	CSV string
-	// Recursive takes the pictures of sub-folders too, but for hidden ones. Rows of a CSV may always name them.
+	// Recursive takes the images of sub-folders too, but for hidden ones. Rows of a CSV may always name them.
 	Recursive bool
 	// NoSerial leaves the serial empty where no CSV gives one; false means that a file's name without folder and ending
 	// is the serial, unless the CSV has a column serial.
@@ -35,14 +35,14 @@ type FolderConfig struct {
 	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one is an
 	// ErrShot. 0 means 64 MiB.
 	MaxBytes int64
-	// Levels maps samples of more than 8 bits to 8; a CSV may give each picture its own. Without them such a picture is
+	// Levels maps samples of more than 8 bits to 8; a CSV may give each image its own. Without them such an image is
 	// an ErrShot.
 	Levels formats.Levels
 }
 
-// Folder is a Source of the picture files of a folder, hidden ones left out: in natural order (board2 before board10)
+// Folder is a Source of the image files of a folder, hidden ones left out: in natural order (board2 before board10)
 // or that of a frames.csv. A file's bytes tell its format, see package formats; one that cannot be read, is too large
-// or gone is an ErrShot. A file that neither is a picture nor is called one is left out, see LeftOut.
+// or gone is an ErrShot. A file that neither is an image nor is called one is left out, see LeftOut.
 type Folder struct {
 	dir      string
 	maxBytes int64
@@ -63,7 +63,7 @@ type folderItem struct {
 // LeftOut is something in a folder that no shot stands for.
 type LeftOut struct{ Name, Why string }
 
-// NewFolder lists the pictures. It fails where there are none, and where the CSV has a fault: then the error lists all
+// NewFolder lists the images. It fails where there are none, and where the CSV has a fault: then the error lists all
 // of them with their lines, rows that name a file that is not there or not in the folder among them.
 func NewFolder(cfg FolderConfig) (*Folder, error) {
 	maxBytes, err := checkMaxBytes(cfg.MaxBytes)
@@ -101,12 +101,12 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 		f.items = append(f.items, folderItem{file: file, nameSerial: !cfg.NoSerial})
 	}
 	if len(f.items) == 0 {
-		return nil, fmt.Errorf("%w: no pictures in %s: check the path, or look into its sub-folders too (--recursive)", inspection.ErrNotFound, f.dir)
+		return nil, fmt.Errorf("%w: no images in %s: check the path, or look into its sub-folders too (--recursive)", inspection.ErrNotFound, f.dir)
 	}
 	return f, nil
 }
 
-// take makes single files the folder's pictures.
+// take makes single files the folder's images.
 func (f *Folder) take(cfg FolderConfig) error {
 	if cfg.Dir != "" || cfg.CSV != "" {
 		return fmt.Errorf("%w: a table of frames does not apply to single files: name a folder to use a table of frames", inspection.ErrInvalid)
@@ -114,7 +114,7 @@ func (f *Folder) take(cfg FolderConfig) error {
 	for _, file := range cfg.Files {
 		switch info, err := os.Stat(file); {
 		case err != nil:
-			return fmt.Errorf("%w: check the path of the picture", err)
+			return fmt.Errorf("%w: check the path of the image", err)
 		case info.IsDir():
 			return fmt.Errorf("%w: %s is a folder: name one folder, or files alone", inspection.ErrInvalid, file)
 		}
@@ -123,7 +123,7 @@ func (f *Folder) take(cfg FolderConfig) error {
 	return nil
 }
 
-// list returns the pictures in natural order and notes what is none.
+// list returns the images in natural order and notes what is none.
 func (f *Folder) list(recursive bool) ([]string, error) {
 	var found []string
 	err := fs.WalkDir(os.DirFS(f.dir), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -142,12 +142,12 @@ func (f *Folder) list(recursive bool) ([]string, error) {
 		case formats.HasName(name) || entry.Type().IsRegular() && holdsPicture(f.path(name)):
 			found = append(found, name)
 		default:
-			f.leftOut = append(f.leftOut, LeftOut{name, "not a picture"})
+			f.leftOut = append(f.leftOut, LeftOut{name, "not an image"})
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the pictures of %s: %w", f.dir, err)
+		return nil, fmt.Errorf("list the images of %s: %w", f.dir, err)
 	}
 	slices.SortFunc(found, naturalCompare)
 	return found, nil
@@ -161,19 +161,19 @@ func holdsPicture(path string) bool {
 	}
 	defer file.Close()
 	var head [16]byte
-	n, _ := io.ReadFull(file, head[:]) // a shorter file is no picture
+	n, _ := io.ReadFull(file, head[:]) // a shorter file is no image
 	return formats.KindOf(head[:n]) != formats.Unknown
 }
 
 // LeftOut lists what lies in the folder and is not among the shots.
 func (f *Folder) LeftOut() []LeftOut { return f.leftOut }
 
-// Unnamed says whether a picture has no recipe of its own.
+// Unnamed says whether an image has no recipe of its own.
 func (f *Folder) Unnamed() bool {
 	return slices.ContainsFunc(f.items, func(i folderItem) bool { return i.frame.Recipe == "" })
 }
 
-// readTable makes the rows of a table the shots. found are the folder's pictures.
+// readTable makes the rows of a table the shots. found are the folder's images.
 func (f *Folder) readTable(table string, noSerial bool, pictures []string) error {
 	file, err := os.Open(table)
 	if err != nil {
@@ -185,7 +185,7 @@ func (f *Folder) readTable(table string, noSerial bool, pictures []string) error
 		return fmt.Errorf("table of frames %s: %w", table, err)
 	}
 	if len(rows) == 0 {
-		return fmt.Errorf("%w: table of frames %s has a header and no rows: add a row for each picture, or remove the table to take the whole folder", inspection.ErrNotFound, table)
+		return fmt.Errorf("%w: table of frames %s has a header and no rows: add a row for each image, or remove the table to take the whole folder", inspection.ErrNotFound, table)
 	}
 	fromName := !noSerial && !slices.Contains(columns, "serial")
 	var found faults
@@ -220,17 +220,17 @@ func (f *Folder) checkRow(row FrameRow) error {
 	case err != nil:
 		return fmt.Errorf("file %q: %w", row.File, err)
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%w: file %q is not a regular file: name a picture", inspection.ErrInvalid, row.File)
+		return fmt.Errorf("%w: file %q is not a regular file: name an image", inspection.ErrInvalid, row.File)
 	}
 	return nil
 }
 
 func (f *Folder) path(file string) string { return filepath.Join(f.dir, filepath.FromSlash(file)) }
 
-// Len is the number of pictures, bad ones included.
+// Len is the number of images, bad ones included.
 func (f *Folder) Len() int { return len(f.items) }
 
-// Next reads the next picture.
+// Next reads the next image.
 func (f *Folder) Next(ctx context.Context) (Shot, error) {
 	if f.closed {
 		return Shot{}, fmt.Errorf("folder %s: %w", f.dir, inspection.ErrClosed)

@@ -24,7 +24,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// aJPEG and aPNG are whole pictures; another seed makes other bytes.
+// aJPEG and aPNG are whole images; another seed makes other bytes.
 func aJPEG(t testing.TB, seed uint64) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -130,7 +130,7 @@ func wantError(t testing.TB, err, kind error, words ...string) {
 func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 	files := map[string][]byte{
 		"board10.jpg": aJPEG(t, 1), "board2.PNG": aPNG(t, 2), "board1.jpeg": aJPEG(t, 3), "Board3.JPG": aJPEG(t, 4),
-		"notes.txt": []byte("not a picture"), ".hidden.jpg": aJPEG(t, 5), "sub/board0.jpg": aJPEG(t, 6),
+		"notes.txt": []byte("not an image"), ".hidden.jpg": aJPEG(t, 5), "sub/board0.jpg": aJPEG(t, 6),
 	}
 	f := openFolder(t, FolderConfig{Dir: writeFiles(t, files)})
 	if got := f.Len(); got != 4 {
@@ -189,7 +189,7 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 	}
 	f := openFolder(t, FolderConfig{Dir: dir, MaxBytes: 4000})
 	shots, bad := drain(t, f)
-	// The bytes rule, not the ending: a JPEG that is called PNG is a whole picture.
+	// The bytes rule, not the ending: a JPEG that is called PNG is a whole image.
 	wantNames(t, shots, "5.jpg", "6.png")
 	if got := shots[1].Frame.Image.Format; got != inspection.FormatJPEG {
 		t.Errorf("a JPEG called 6.png has format %s, want jpeg", got)
@@ -226,7 +226,7 @@ func TestFolderThatCannotBeOpened(t *testing.T) {
 		{FolderConfig{}, inspection.ErrInvalid, []string{"Dir"}},
 		{FolderConfig{Dir: "no/such/place"}, fs.ErrNotExist, []string{"no/such/place", "check the path"}},
 		{FolderConfig{Dir: file}, inspection.ErrInvalid, []string{file, "not a folder"}},
-		{FolderConfig{Dir: t.TempDir()}, inspection.ErrNotFound, []string{"no pictures", "--recursive"}},
+		{FolderConfig{Dir: t.TempDir()}, inspection.ErrNotFound, []string{"no images", "--recursive"}},
 		{FolderConfig{Dir: filepath.Dir(file), CSV: "no.csv"}, fs.ErrNotExist, []string{"no.csv"}},
 		{FolderConfig{Dir: filepath.Dir(file), MaxBytes: -1}, inspection.ErrInvalid, []string{"MaxBytes"}},
 	} {
@@ -295,7 +295,7 @@ func TestFolderChecksAllRowsAtOnce(t *testing.T) {
 	wantError(t, table(many.String()), inspection.ErrNotFound, "line 21:", "and 980 more")
 }
 
-// Beside JPEGs there may be all that a vision PC writes. Nothing of it is left out without a word.
+// Beside JPEGs there may be all that a vision PC writes. Nothing of it is left out silently.
 func TestFolderLosesNoPicture(t *testing.T) {
 	pgm := []byte("P5 2 1 255\n\x01\x02")
 	files := map[string][]byte{
@@ -314,7 +314,7 @@ func TestFolderLosesNoPicture(t *testing.T) {
 	if i, place := strings.Index(bad[0].Error(), "WebP"), strings.Index(bad[0].Error(), dir); i > place {
 		t.Errorf("%q: the place comes before the reason", bad[0])
 	}
-	if got, want := fmt.Sprint(f.LeftOut()), "[{notes.txt not a picture} {sub/ a sub-folder, which --recursive takes}]"; got != want {
+	if got, want := fmt.Sprint(f.LeftOut()), "[{notes.txt not an image} {sub/ a sub-folder, which --recursive takes}]"; got != want {
 		t.Errorf("left out: %s\nwant %s", got, want)
 	}
 	levels := formats.Levels{White: 4095}
@@ -324,10 +324,10 @@ func TestFolderLosesNoPicture(t *testing.T) {
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
 	if shots, bad = drain(t, f); bad != nil || !bytes.Equal(shots[0].Frame.Image.Data.Bytes(), []byte{255, 0}) || f.Unnamed() {
-		t.Errorf("with levels in the table: %v, %v, a picture without recipe: %t", shots, bad, f.Unnamed())
+		t.Errorf("with levels in the table: %v, %v, an image without recipe: %t", shots, bad, f.Unnamed())
 	}
 	if got := len(f.LeftOut()); got != 8 {
-		t.Errorf("%d things are left out, want 8: six pictures without a row, a text and a folder: %v", got, f.LeftOut())
+		t.Errorf("%d things are left out, want 8: six images without a row, a text and a folder: %v", got, f.LeftOut())
 	}
 }
 
@@ -353,7 +353,7 @@ func TestFolderStopsWhenToldTo(t *testing.T) {
 		t.Errorf("Next with an ended context: %v, want context.Canceled", err)
 	}
 	if shot, err := f.Next(t.Context()); err != nil || shot.Name != "a.jpg" {
-		t.Errorf("then %q, %v; want a.jpg: the end of a context loses no picture", shot.Name, err)
+		t.Errorf("then %q, %v; want a.jpg: the end of a context loses no image", shot.Name, err)
 	}
 	for range 2 {
 		if err := f.Close(); err != nil {

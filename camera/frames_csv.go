@@ -19,9 +19,9 @@ import (
 // FrameRow is one row of a frames.csv.
 type FrameRow struct {
 	Line  int              // in the file, from 1; the header is line 1
-	File  string           // as written: a path from the pictures' folder
+	File  string           // as written: a path from the images' folder
 	Frame inspection.Frame // what the row says, without image
-	// Levels maps this picture's samples of more than 8 bits to 8.
+	// Levels maps this image's samples of more than 8 bits to 8.
 	Levels formats.Levels
 }
 
@@ -159,7 +159,7 @@ func readHeader(cells []string) ([]int, error) {
 		indices = append(indices, k)
 	}
 	if !slices.Contains(indices, 0) {
-		return nil, fmt.Errorf("%w: line 1: the column file is missing: add it, with each picture's path from the folder; the columns are %s", inspection.ErrInvalid, allowed)
+		return nil, fmt.Errorf("%w: line 1: the column file is missing: add it, with each image's path from the folder; the columns are %s", inspection.ErrInvalid, allowed)
 	}
 	return indices, nil
 }
@@ -176,7 +176,7 @@ func readRow(indices []int, cells []string) (FrameRow, error) {
 		}
 	}
 	if row.File == "" {
-		return FrameRow{}, fmt.Errorf("%w: file is empty: name the picture, or delete the row", inspection.ErrInvalid)
+		return FrameRow{}, fmt.Errorf("%w: file is empty: name the image, or delete the row", inspection.ErrInvalid)
 	}
 	return row, nil
 }

@@ -128,7 +128,7 @@ func (s *Stream) dropped(t *Ticket, reason string, err error) {
 	s.ring()
 }
 
-// ownFault reports whether a frame was dropped for what it is: a picture that cannot be had, is too large or breaks a
+// ownFault reports whether a frame was dropped for what it is: an image that cannot be had, is too large or breaks a
 // rule.
 func ownFault(err error) bool {
 	return errors.Is(err, ErrShot) || errors.Is(err, inspection.ErrImageTooLarge) || errors.Is(err, inspection.ErrImage) || errors.Is(err, inspection.ErrInvalid)

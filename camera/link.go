@@ -201,7 +201,7 @@ func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{Header: header}}}
 	const tags = 32 // the image's own tag and length, and what the frame's length grows by
 	if size := uint64(pb.Size(msg)) + uint64(k.size) + tags; l.welcome.GetMaxMessageBytes() > 0 && size > l.welcome.GetMaxMessageBytes() {
-		s.giveUp(k, reasonTooLarge, fmt.Errorf("%w: a message of %d bytes, node %s takes %d: raise limits.frame_bytes there or compress the picture",
+		s.giveUp(k, reasonTooLarge, fmt.Errorf("%w: a message of %d bytes, node %s takes %d: raise limits.frame_bytes there or compress the image",
 			inspection.ErrImageTooLarge, size, l.addr, l.welcome.GetMaxMessageBytes()))
 		return nil
 	}

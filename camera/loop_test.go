@@ -125,6 +125,6 @@ func TestLoopRefusesARunIDThatGrowsTooLong(t *testing.T) {
 	}
 	wantError(t, bad[0], inspection.ErrInvalid, "run_id", "shorter")
 	if opened[1].freed != 1 {
-		t.Errorf("the refused picture was freed %d times, want once", opened[1].freed)
+		t.Errorf("the refused image was freed %d times, want once", opened[1].freed)
 	}
 }

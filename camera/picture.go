@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// DefaultMaxBytes is the largest picture that a source reads where its configuration says nothing: what a node takes by
+// DefaultMaxBytes is the largest image that a source reads where its configuration says nothing: what a node takes by
 // default.
 const DefaultMaxBytes = 64 << 20
 
@@ -86,7 +86,7 @@ func readPicture(file string, limit int64) ([]byte, fs.FileInfo, error) {
 var errChanged = errors.New("the file changed while it was read")
 
 func tooLarge(size, limit int64) error {
-	return fmt.Errorf("%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the picture", inspection.ErrImageTooLarge, size, limit)
+	return fmt.Errorf("%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the image", inspection.ErrImageTooLarge, size, limit)
 }
 
 // sameFile says whether nothing was written between two looks, as far as a file system tells.
@@ -94,7 +94,7 @@ func sameFile(a, b fs.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
-// withoutPath leaves the path out of a file error: the message around it names the picture already.
+// withoutPath leaves the path out of a file error: the message around it names the image already.
 func withoutPath(err error) error {
 	var p *fs.PathError
 	if errors.As(err, &p) {
@@ -116,7 +116,7 @@ func checkMaxBytes(n int64) (int64, error) {
 // checkFolder says whether dir is a folder, and where a relative one was looked for.
 func checkFolder(dir string) error {
 	if dir == "" {
-		return fmt.Errorf("%w: Dir is empty: name the folder of the pictures", inspection.ErrInvalid)
+		return fmt.Errorf("%w: Dir is empty: name the folder of the images", inspection.ErrInvalid)
 	}
 	info, err := os.Stat(dir)
 	switch {
@@ -125,7 +125,7 @@ func checkFolder(dir string) error {
 	case err != nil:
 		return fmt.Errorf("look at folder %s: %w", dir, err)
 	case !info.IsDir():
-		return fmt.Errorf("%w: %s is not a folder: name the folder that holds the pictures", inspection.ErrInvalid, dir)
+		return fmt.Errorf("%w: %s is not a folder: name the folder that holds the images", inspection.ErrInvalid, dir)
 	}
 	return nil
 }

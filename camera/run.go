@@ -13,10 +13,10 @@ import (
 
 // Run sends every shot of src and calls each once for every one of them, as soon as it is settled, one call at a time.
 // It returns when src is at its end and all its shots are settled. A source that keeps time (Shot.Due) is followed, and
-// latency and deadline count from when the picture was due; of any other, a shot is sent when the node has a credit
-// free for it, so that no clock runs while pictures queue.
+// latency and deadline count from when the image was due; of any other, a shot is sent when the node has a credit
+// free for it, so that no clock runs while images queue.
 //
-// A bad picture (ErrShot) is reported as dropped and given to each like the others.
+// A bad image (ErrShot) is reported as dropped and given to each like the others.
 //
 // Run ends early with the first error of src, each or Settle, or with ctx's. It then sends no more and closes the
 // stream, which waits StreamConfig.CloseWait at most until what was sent is recorded; each is told what became of it. A
@@ -108,7 +108,7 @@ func (s *Stream) feed(ctx context.Context, src Source, sent func(Shot, *Ticket),
 		case err != nil && ctx.Err() != nil:
 			return nil
 		case err != nil:
-			return fmt.Errorf("next picture: %w", err)
+			return fmt.Errorf("next image: %w", err)
 		}
 		ticket, err := s.take(ctx, shot)
 		shot.Frame.Image.Data.Release()

@@ -9,12 +9,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ErrShot marks an error about one picture: the message names it and the remedy, and the source goes on.
-var ErrShot = errors.New("bad picture")
+// ErrShot marks an error about one image: the message names it and the remedy, and the source goes on.
+var ErrShot = errors.New("bad image")
 
 // BadShot is an ErrShot that keeps its reason apart from its place, so that equal reasons can be counted together.
 type BadShot struct {
-	Place string // the file or the frame of a film
+	Place string // the file or the frame of a video
 	Err   error  // the reason, with the remedy
 }
 
@@ -24,11 +24,11 @@ func (b *BadShot) Error() string { return fmt.Sprintf("%v (%s)", b.Err, b.Place)
 // Unwrap returns ErrShot and the reason.
 func (b *BadShot) Unwrap() []error { return []error{ErrShot, b.Err} }
 
-// Shot is one picture from a source, with what the source knows of it. Frame.Key and Frame.Attempt are not set: the
+// Shot is one image from a source, with what the source knows of it. Frame.Key and Frame.Attempt are not set: the
 // stream numbers frames. The receiver owns one reference to Frame.Image.Data.
 type Shot struct {
-	Name  string    // the file's name, or the place in a film: for people
-	Due   time.Time // when a paced source meant the picture to be there; zero where nothing keeps time
+	Name  string    // the file's name, or the place in a video: for people
+	Due   time.Time // when a paced source meant the image to be there; zero where nothing keeps time
 	Frame inspection.Frame
 	// Chunks is nil unless the shot comes from a GenICam camera.
 	Chunks *Chunks
@@ -39,10 +39,10 @@ type Shot struct {
 	mark uint64
 }
 
-// Source yields pictures in order. Next returns io.EOF when there are no more; any other error ends the source, unless
-// it wraps ErrShot: then only this picture is bad, the shot that comes with the error holds its Name, what is known of
+// Source yields images in order. Next returns io.EOF when there are no more; any other error ends the source, unless
+// it wraps ErrShot: then only this image is bad, the shot that comes with the error holds its Name, what is known of
 // the frame and no image, and Next may be called again. Where ctx ends first, Next returns its error and loses no
-// picture. One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
+// image. One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
 // inspection.ErrClosed.
 type Source interface {
 	Next(ctx context.Context) (Shot, error)

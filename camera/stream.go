@@ -184,7 +184,7 @@ func (s *Stream) send(ctx context.Context, frame inspection.Frame, taken, since 
 	}
 }
 
-// Skip gives a number to a frame that there is no picture of and reports it as dropped, so that a picture that could
+// Skip gives a number to a frame that there is no image of and reports it as dropped, so that an image that could
 // not be had becomes a row and not a silence. reason is one word in capitals, err why.
 func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome {
 	if named, invalid := s.named(frame); invalid == nil {

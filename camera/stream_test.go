@@ -687,7 +687,7 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// list is a source of prepared shots; a nil image is a bad picture.
+// list is a source of prepared shots; a nil image is a bad image.
 type list struct {
 	shots   []Shot
 	next    int
@@ -775,7 +775,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// shots is a source of n good pictures.
+// shots is a source of n good images.
 func shots(n int) *list {
 	src := &list{settled: map[string]bool{}}
 	for i := range n {
@@ -803,7 +803,7 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 		t.Errorf("Run: %v after %d outcomes, want ctx's error and one outcome, for the shot that was sent", err, n)
 	}
 	if st := s.Stats(); st.Frames != 1 || st.Forgotten == 0 {
-		t.Errorf("stats %+v, want 1 frame taken, as the node has one credit and no clock runs while pictures queue, and its drop forgotten", st)
+		t.Errorf("stats %+v, want 1 frame taken, as the node has one credit and no clock runs while images queue, and its drop forgotten", st)
 	}
 	if got := fmt.Sprint(src.settled); got != "map[0:false 1:false]" {
 		t.Errorf("settled %v, want the shot that was sent and that in hand, neither as recorded", got)

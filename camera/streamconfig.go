@@ -100,7 +100,7 @@ func (c StreamConfig) Validate() error {
 		require(err == nil, "Session %q is no ULID: leave it empty", c.Session)
 	}
 	require(c.MaxFrames > 0, "MaxFrames is %d: give at least 1", c.MaxFrames)
-	require(c.MaxBytes > 0, "MaxBytes is %d: give at least the bytes of one picture", c.MaxBytes)
+	require(c.MaxBytes > 0, "MaxBytes is %d: give at least the bytes of one image", c.MaxBytes)
 	require(int(c.Policy) < len(policyNames), "Policy is %s: use Block, DropOldest or DropNewest", c.Policy)
 	require(c.Fallback.FallbackVerdict(), "Fallback is %s: use FAIL, REVIEW or UNDETERMINED, nobody judged such a part", c.Fallback)
 	require(c.ConnectTimeout > 0, "ConnectTimeout is %v: give a time above 0", c.ConnectTimeout)

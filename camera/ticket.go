@@ -29,7 +29,7 @@ type Outcome struct {
 	Err     error
 	// Sends is how often the frame was sent.
 	Sends int
-	// Latency is from Send (for a paced source, from when the picture was due) to the verdict.
+	// Latency is from Send (for a paced source, from when the image was due) to the verdict.
 	Latency time.Duration
 }
 

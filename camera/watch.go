@@ -26,14 +26,14 @@ const (
 
 // WatchConfig says how a Watch looks at its folder.
 type WatchConfig struct {
-	// Dir is the folder into which another program writes pictures.
+	// Dir is the folder into which another program writes images.
 	Dir string
-	// Recursive takes the pictures of sub-folders too, but for hidden ones, processed/ and failed/.
+	// Recursive takes the images of sub-folders too, but for hidden ones, processed/ and failed/.
 	Recursive bool
-	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change: a picture waits for its row for
+	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change: an image waits for its row for
 	// GiveUp at most, and goes to failed/ then. Empty: no table.
 	CSV string
-	// Poll is the time between two looks at Dir. A picture is taken one to two of them after it is whole. 0 means 200
+	// Poll is the time between two looks at Dir. An image is taken one to two of them after it is whole. 0 means 200
 	// ms.
 	Poll time.Duration
 	// GiveUp is how long a file may stay incomplete since it last changed; then it goes to failed/. 0 means 30 s.
@@ -44,12 +44,12 @@ type WatchConfig struct {
 	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one goes to
 	// failed/. 0 means 64 MiB.
 	MaxBytes int64
-	// Levels maps samples of more than 8 bits to 8; a table may give each picture its own.
+	// Levels maps samples of more than 8 bits to 8; a table may give each image its own.
 	Levels formats.Levels
 }
 
-// Watch is a Source of the pictures that another program writes into a folder. Hidden names are left alone, so that a
-// program may write to one and rename it. What is not called a picture is left alone too, and named once in the log. A
+// Watch is a Source of the images that another program writes into a folder. Hidden names are left alone, so that a
+// program may write to one and rename it. What is not called an image is left alone too, and named once in the log. A
 // Watch never ends by itself.
 //
 // A file is taken when it is whole: its size and time of change are those of the look before, and its bytes end as its
@@ -60,7 +60,7 @@ type WatchConfig struct {
 // at a look, each content once, and leaves the file in its place until the writer stops. The log says so once.
 //
 // A file stays where it is until its shot is settled as recorded; then it moves to processed/. A file that does not
-// become whole, is too large or no picture moves to failed/ with a text beside it that says why, and is an ErrShot. A
+// become whole, is too large or no image moves to failed/ with a text beside it that says why, and is an ErrShot. A
 // name that is taken there already gets the file's time added. A shot settled as not recorded stays where it is, and
 // this Watch does not offer it again.
 //
@@ -68,7 +68,7 @@ type WatchConfig struct {
 //
 // So delivery is at least once: after a restart, what was not settled is found again, and a node sees it as a new
 // frame, for a frame's key holds the session of the camera client. A file that is written over with other bytes is a
-// new picture; the settling of the old one does not move it. Two Watches of one folder would both take each file: run
+// new image; the settling of the old one does not move it. Two Watches of one folder would both take each file: run
 // one.
 type Watch struct {
 	cfg      WatchConfig
@@ -162,7 +162,7 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 func (w *Watch) makeFolders() error {
 	for _, sub := range []string{ProcessedDir, FailedDir} {
 		if err := makeWritable(filepath.Join(w.cfg.Dir, sub)); err != nil {
-			return fmt.Errorf("%w: watched pictures are moved there: give this user the right to write in %s", err, w.cfg.Dir)
+			return fmt.Errorf("%w: watched images are moved there: give this user the right to write in %s", err, w.cfg.Dir)
 		}
 	}
 	return nil
@@ -181,7 +181,7 @@ func makeWritable(dir string) error {
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
-// Next waits for the next whole picture.
+// Next waits for the next whole image.
 func (w *Watch) Next(ctx context.Context) (Shot, error) {
 	if w.closed {
 		return Shot{}, fmt.Errorf("watch %s: %w", w.cfg.Dir, inspection.ErrClosed)
@@ -214,7 +214,7 @@ func (w *Watch) look(now time.Time) {
 	w.listErr.Store(&err)
 	if err != nil {
 		if !w.blind {
-			w.log.Warn("the watched folder cannot be read: pictures wait until it can; check the share or the rights", "dir", w.cfg.Dir, "error", err)
+			w.log.Warn("the watched folder cannot be read: images wait until it can; check the share or the rights", "dir", w.cfg.Dir, "error", err)
 		}
 		w.blind, w.ready = true, nil
 		return
@@ -250,7 +250,7 @@ func (w *Watch) look(now time.Time) {
 	})
 }
 
-// forget forgets the recorded pictures that somebody else took away.
+// forget forgets the recorded images that somebody else took away.
 func (w *Watch) forget() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -272,7 +272,7 @@ func (f *watched) next(info fs.FileInfo, now time.Time) *watched {
 		return f
 	}
 	n := &watched{info: info, since: now, anew: f.anew, restless: f.restless, named: f.named}
-	if !os.SameFile(f.info, info) || info.Size() <= f.info.Size() { // else it may be one picture that grows
+	if !os.SameFile(f.info, info) || info.Size() <= f.info.Size() { // else it may be one image that grows
 		n.anew++
 	}
 	return n

@@ -19,10 +19,10 @@ import (
 type sighting struct {
 	name    string // from the watched folder, with slashes
 	info    fs.FileInfo
-	foreign string // why it is left alone; empty for a picture
+	foreign string // why it is left alone; empty for an image
 }
 
-// list lists the watched folder. Where processed/ is gone and there is no picture, the folder is not the one that was
+// list lists the watched folder. Where processed/ is gone and there is no image, the folder is not the one that was
 // opened: it is what lies under a share that is away.
 func (w *Watch) list() ([]sighting, error) {
 	var seen []sighting
@@ -48,7 +48,7 @@ func (w *Watch) list() ([]sighting, error) {
 		case entry.IsDir():
 			s.foreign = "a sub-folder, which --recursive takes"
 		case !formats.HasName(name) || !entry.Type().IsRegular():
-			s.foreign = "not called a picture"
+			s.foreign = "not called an image"
 		default:
 			pictures++
 		}

@@ -78,7 +78,7 @@ func (w *Watch) put(f *flight) {
 		}
 	case !f.stuck:
 		f.stuck = true
-		w.log.Warn("a recorded picture cannot be moved: it is tried again at every scan, and sent again if this program restarts first; check the share, its space and the rights",
+		w.log.Warn("a recorded image cannot be moved: it is tried again at every scan, and sent again if this program restarts first; check the share, its space and the rights",
 			"file", filepath.Join(w.cfg.Dir, f.name), "error", err)
 	}
 }
@@ -102,7 +102,7 @@ func (w *Watch) move(sub string, f *flight) (string, error) {
 	case err != nil:
 		return "", err
 	case !sameFile(f.info, info):
-		w.log.Info("a watched file was written over before it was settled: what is there now is taken as a new picture", "file", from)
+		w.log.Info("a watched file was written over before it was settled: what is there now is taken as a new image", "file", from)
 		return "", errReplaced
 	}
 	folder := filepath.Join(w.cfg.Dir, sub, filepath.Dir(filepath.FromSlash(f.name)))
@@ -119,7 +119,7 @@ func (w *Watch) move(sub string, f *flight) (string, error) {
 	return w.verify(to, f)
 }
 
-// verify looks at what was moved. A writer may have put a new picture under the name just before: nobody has seen that
+// verify looks at what was moved. A writer may have put a new image under the name just before: nobody has seen that
 // one yet, so it goes back, under another name if its own is taken again.
 func (w *Watch) verify(to string, f *flight) (string, error) {
 	info, err := os.Lstat(to)

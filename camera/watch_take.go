@@ -31,7 +31,7 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 		shot.Frame.Serial, serialErr = serialFromName(name)
 	}
 	if unlisted {
-		return shot, false, w.giveUp(name, f, fmt.Errorf("%w: it has no row in the table of frames: add one and put the picture back", inspection.ErrInvalid))
+		return shot, false, w.giveUp(name, f, fmt.Errorf("%w: it has no row in the table of frames: add one and put the image back", inspection.ErrInvalid))
 	}
 	data, info, err := w.read(name, f)
 	switch {
@@ -63,7 +63,7 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	return shot, true, nil
 }
 
-// unreadable gives up a file that holds no picture, or leaves it for the next look while its writer may still finish.
+// unreadable gives up a file that holds no image, or leaves it for the next look while its writer may still finish.
 func (w *Watch) unreadable(name string, f *watched, err error, late bool) error {
 	switch {
 	case errors.Is(err, errFinal):
@@ -71,7 +71,7 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 	case errors.Is(err, errZeros):
 		if f.anew >= restlessLooks && !f.named {
 			f.named = true
-			w.log.Warn("a picture that is rewritten between all scans is not judged: it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place", "file", name)
+			w.log.Warn("an image that is rewritten between all scans is not judged: it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place", "file", name)
 		}
 		return nil
 	case !late:
@@ -92,7 +92,7 @@ func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
 	w.marks++
 	if f.anew >= restlessLooks && !f.restless {
 		f.restless = true
-		w.log.Warn("a picture is rewritten between all scans: what is there at a scan is judged, what comes and goes in between is not; have each picture written under a name of its own",
+		w.log.Warn("an image is rewritten between all scans: what is there at a scan is judged, what comes and goes in between is not; have each image written under a name of its own",
 			"file", filepath.Join(w.cfg.Dir, name), "look_every", w.cfg.Poll)
 	}
 	out := &flight{name: name, info: f.info, sum: sumOf(data), restless: f.restless}
@@ -100,7 +100,7 @@ func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
 	return w.marks
 }
 
-// again says whether a file holds the picture that was last taken under its name: then it stands for that shot from now
+// again says whether a file holds the image that was last taken under its name: then it stands for that shot from now
 // on.
 func (w *Watch) again(name string, f *watched, data []byte) bool {
 	w.mu.Lock()
@@ -118,7 +118,7 @@ var sumSeed = maphash.MakeSeed()
 func sumOf(data []byte) uint64 { return maphash.Bytes(sumSeed, data) }
 
 // stillFor is how long a file that is always written anew must have been the same for a copy of it to count: a writer
-// that does not empty the file first leaves a picture of two halves meanwhile.
+// that does not empty the file first leaves an image of two halves meanwhile.
 const stillFor = 10 * time.Millisecond
 
 // read reads the file that the look saw, or, of one that is never at rest, what is there now.
@@ -147,7 +147,7 @@ func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
 	return data, info, err
 }
 
-// errZeros says that a picture may still be filled: some programs give a file its size first, and its format has no end
+// errZeros says that an image may still be filled: some programs give a file its size first, and its format has no end
 // mark.
 var errZeros = errors.New("it ends in zeros")
 

@@ -186,11 +186,11 @@ func TestWatchJudgesANameThatIsNeverAtRest(t *testing.T) {
 		}
 	}
 	if len(taken) < 10 {
-		t.Errorf("%d of 20 pictures were taken, want most", len(taken))
+		t.Errorf("%d of 20 images were taken, want most", len(taken))
 	}
 	for _, n := range taken {
 		if n != 1 {
-			t.Errorf("one picture was taken %d times, want once", n)
+			t.Errorf("one image was taken %d times, want once", n)
 		}
 	}
 	if got := strings.Count(b.log.String(), "rewritten between"); got != 1 {
@@ -248,7 +248,7 @@ func TestWatchTakesSubFolders(t *testing.T) {
 	b.want() // what is in processed/ and failed/ is no news
 }
 
-// A picture may come before its row, and the table may be written while pictures come.
+// An image may come before its row, and the table may be written while images come.
 func TestWatchFollowsItsTable(t *testing.T) {
 	table := filepath.Join(t.TempDir(), "t.csv")
 	write := func(text string) {
@@ -347,7 +347,7 @@ func TestWatchTakesTheOldestFirst(t *testing.T) {
 func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 	b := newWatchBench(t, WatchConfig{GiveUp: 5 * time.Second, MaxBytes: 2000})
 	b.write("cut.jpg", aJPEG(t, 1)[:200], 0)
-	b.write("text.png", []byte("no picture at all"), 0)
+	b.write("text.png", []byte("no image at all"), 0)
 	for range 3 {
 		b.want()
 	}
@@ -363,7 +363,7 @@ func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about text.png", bad)
 	}
-	wantError(t, bad[0], inspection.ErrImage, "text.png", "no picture", "5s")
+	wantError(t, bad[0], inspection.ErrImage, "text.png", "no image", "5s")
 	b.want()
 	b.want()
 	_, bad = b.step() // cut.jpg, since 5 s the same
@@ -390,7 +390,7 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 	b.wantThere(ProcessedDir, "latest.19700124T013320.000000Z-2.jpg latest.19700124T013320.000000Z.jpg latest.19700124T023320.000000Z.jpg latest.jpg")
 	for i, name := range []string{"latest.jpg", "latest.19700124T023320.000000Z.jpg", "latest.19700124T013320.000000Z.jpg", "latest.19700124T013320.000000Z-2.jpg"} {
 		if got, err := os.ReadFile(filepath.Join(b.dir, ProcessedDir, name)); err != nil || !bytes.Equal(got, aJPEG(t, uint64(i))) {
-			t.Errorf("%s does not hold picture %d (error %v)", name, i, err)
+			t.Errorf("%s does not hold image %d (error %v)", name, i, err)
 		}
 	}
 	for range 2 {
@@ -399,7 +399,7 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 		b.step()
 	}
 	b.wantThere(FailedDir, "bad.19700124T033320.000000Z.jpg bad.19700124T033320.000000Z.jpg.txt bad.jpg bad.jpg.txt")
-	// A text whose picture somebody took away is not written over.
+	// A text whose image somebody took away is not written over.
 	b.write(FailedDir+"/gone.jpg.txt", []byte("kept"), 0)
 	b.write("gone.jpg", []byte("bad"), 0)
 	b.step()
@@ -423,13 +423,13 @@ func TestWatchLosesNoPictureThatIsWrittenOver(t *testing.T) {
 	b.want()
 	second := b.want("latest.jpg")[0]
 	if got := second.Frame.Image.Data.Bytes(); !bytes.Equal(got, aJPEG(t, 2)) {
-		t.Error("the second shot does not hold the second picture")
+		t.Error("the second shot does not hold the second image")
 	}
 	b.settle(second, true)
 	b.wantThere(ProcessedDir, "latest.jpg")
 }
 
-// A writer may rename a new picture into place between the last look at a file and its move.
+// A writer may rename a new image into place between the last look at a file and its move.
 func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
 	b := newWatchBench(t, WatchConfig{})
 	b.write("latest.jpg", aJPEG(t, 1), time.Hour)
@@ -442,7 +442,7 @@ func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
 		t.Fatal(err)
 	}
 	if to, err := b.verify(moved, old); err != nil || to != "" {
-		t.Errorf("verify gives %q, %v; want no place: the picture went back", to, err)
+		t.Errorf("verify gives %q, %v; want no place: the image went back", to, err)
 	}
 	b.wantThere(ProcessedDir, "")
 	b.want()
@@ -470,7 +470,7 @@ func TestWatchFindsAgainWhatWasNotSettled(t *testing.T) {
 	b.wantThere("", "b.jpg")
 }
 
-// A share goes away with a picture on its way, and comes back under another device number: a copy stands for that.
+// A share goes away with an image on its way, and comes back under another device number: a copy stands for that.
 func TestWatchGoesOnWhenItsShareIsBack(t *testing.T) {
 	b := newWatchBench(t, WatchConfig{})
 	b.write("a.jpg", aJPEG(t, 1), time.Hour)

@@ -78,7 +78,7 @@ type candidate struct {
 	recipe   *inspection.Recipe
 	file     string    // that states it; empty where it was restored
 	imported time.Time // when the store got it
-	sizes    *sizes    // of the pictures that came for it
+	sizes    *sizes    // of the images that came for it
 	// restored: no file stated it when the node started, and the store's latest revision was taken. suspects are the
 	// files of which each may be its own, as none of them could be taken; none where the whole directory could not be
 	// read.

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sizes remembers which pictures came for recipes that say something in pixels and not for which size of picture, so
+// sizes remembers which images came for recipes that say something in pixels and not for which size of image, so
 // that the line which is missing can be proposed.
 type sizes struct {
 	mu   sync.Mutex
@@ -32,7 +32,7 @@ func (s *sizes) record(recipe, view string, f *inspection.ImageFacts) {
 	s.seen[recipe][view] = inspection.Size{Width: f.Width, Height: f.Height}
 }
 
-// advice says what to write where a recipe's pixels have no size of picture; empty where they have.
+// advice says what to write where a recipe's pixels have no size of image; empty where they have.
 func (s *sizes) advice(r *inspection.Recipe) string {
 	views := r.UnsizedViews()
 	if len(views) == 0 || s == nil {
@@ -45,17 +45,17 @@ func (s *sizes) advice(r *inspection.Recipe) string {
 		line = map[string]inspection.Size{}
 	}
 	maps.Copy(line, s.seen[r.Name])
-	write := "state image.size, the width and height of the pictures that they were measured on"
+	write := "state image.size, the width and height of the images that they were measured on"
 	if len(s.seen[r.Name]) > 0 {
-		write = "if they were measured on pictures as the last frames, " + r.SizeHint(line)
+		write = "if they were measured on images as the last frames, " + r.SizeHint(line)
 	}
-	return fmt.Sprintf("none of its frames can PASS: it does not say for which size of picture its %s hold: %s", strings.Join(r.PixelSettings(views[0]), ", "), write)
+	return fmt.Sprintf("none of its frames can PASS: it does not say for which size of image its %s hold: %s", strings.Join(r.PixelSettings(views[0]), ", "), write)
 }
 
 // sizeHistory is how many results are looked through for the sizes of earlier frames.
 const sizeHistory = 1000
 
-// loadSizes looks at the latest frames on record where one of the recipes has pixels without a size of picture.
+// loadSizes looks at the latest frames on record where one of the recipes has pixels without a size of image.
 func (c *Catalog) loadSizes(ctx context.Context, next []candidate) {
 	wanted := map[string]bool{}
 	for _, n := range next {

@@ -162,7 +162,7 @@ func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspec
 	return inspection.RecipeStatus{Recipe: r, Message: "not in force", Imported: stored.ImportedAt}, string(stored.YAML), nil
 }
 
-// Template implements server.Catalog. The text of an old revision is not read: its pictures outlast what this program
+// Template implements server.Catalog. The text of an old revision is not read: its images outlast what this program
 // takes.
 func (c *Catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	c.mu.RLock()

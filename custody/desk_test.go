@@ -494,7 +494,7 @@ func TestImagesByPolicy(t *testing.T) {
 		for i, p := range b.album.pictures() {
 			got = append(got, p.Key.Camera+"/"+string(rune('0'+p.Key.Seq)))
 			if string(b.album.data[i]) != "image" || p.Info.State != inspection.ImagePending {
-				t.Errorf("picture %d: %q, %s", i, b.album.data[i], p.Info.State)
+				t.Errorf("image %d: %q, %s", i, b.album.data[i], p.Info.State)
 			}
 		}
 		if want := "c/1 other/1 c/4 c/7"; strings.Join(got, " ") != want {

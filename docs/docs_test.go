@@ -196,7 +196,7 @@ func shipped(t *testing.T) *models.Model {
 	return m
 }
 
-// templatesFor returns a template picture where a recipe asks for a folder of them.
+// templatesFor returns a template image where a recipe asks for a folder of them.
 func templatesFor(yaml string) []inspection.Template {
 	if !strings.Contains(yaml, "\nreference:") {
 		return nil

@@ -33,7 +33,7 @@ func exported(t *testing.T, graph, manifest string) *models.Repository {
 	return repo
 }
 
-// A graph without batches, and with another number of detections for each picture, judges frames side by side, each
+// A graph without batches, and with another number of detections for each image, judges frames side by side, each
 // with its own answer; the engine says that batches cannot be had, and is heard.
 func TestAGraphWithoutBatchesJudgesFramesSideBySide(t *testing.T) {
 	repo := exported(t, "found", `task: detect

@@ -263,7 +263,7 @@ func TestMeasuringDisturbsALineByOneRunAtMost(t *testing.T) {
 	})
 }
 
-// What a graph costs may depend on what it sees: it is measured on a picture of its golden set, in every place of a
+// What a graph costs may depend on what it sees: it is measured on an image of its golden set, in every place of a
 // batch.
 func TestAGraphIsMeasuredOnItsGoldenPicture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

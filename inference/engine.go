@@ -26,7 +26,7 @@ type Config struct {
 	Threads       int
 	Queue         int            // frames of each class that may wait for a thread; 0: 1024
 	MaxBatchDelay time.Duration  // how long a batch may wait to be filled; 0: never, a batch is what is queued
-	Image         imaging.Limits // what a picture may ask for; zero fields: imaging.DefaultLimits
+	Image         imaging.Limits // what an image may ask for; zero fields: imaging.DefaultLimits
 	Planning      Planning       // how models are measured; zero: they are not
 }
 
@@ -177,7 +177,7 @@ func heatmapOf(m *decode.Map) (*inspection.Heatmap, error) {
 }
 
 func missingTemplate(job inspection.Job) string {
-	return fmt.Sprintf("recipe %s has no template for reference %q: add its picture to the recipe's reference folder, or correct the frame's reference or view", job.Recipe.Name, job.Frame.ReferenceKey())
+	return fmt.Sprintf("recipe %s has no template for reference %q: add its image to the recipe's reference folder, or correct the frame's reference or view", job.Recipe.Name, job.Frame.ReferenceKey())
 }
 
 func (e *Engine) observe(t inspection.Timings) {

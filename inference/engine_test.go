@@ -252,7 +252,7 @@ func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 		job  inspection.Job
 		want error
 	}{
-		{"half a picture", job(jobOf(1, good[:len(good)/2])), inspection.ErrImage},
+		{"half an image", job(jobOf(1, good[:len(good)/2])), inspection.ErrImage},
 		{"another size than the template's", job(jobOf(1, small)), inspection.ErrImage},
 		{"another size than stated", stated, inspection.ErrImage},
 		{"no recipe", jobOf(1, good), inspection.ErrUnknownRecipe},
@@ -344,7 +344,7 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 	}
 }
 
-// Frames of many callers, some of which leave, some broken: each gets the verdict of its own picture, and every
+// Frames of many callers, some of which leave, some broken: each gets the verdict of its own image, and every
 // reference to a frame's bytes is given back.
 func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
 	e := newEngine(t, newORT(t), shippedModels(t))

@@ -6,10 +6,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Forecast says when a frame would be judged if it came now, all its tiles included. A job without a picture stands for
+// Forecast says when a frame would be judged if it came now, all its tiles included. A job without an image stands for
 // one sample that needs no decoding. It is the zero value where the recipe is not prepared with the job's model, where
-// no run was measured yet, and for a picture that cannot be judged. It is cheap: a picture's header is read only where
-// the recipe cuts pictures into tiles.
+// no run was measured yet, and for an image that cannot be judged. It is cheap: an image's header is read only where
+// the recipe cuts images into tiles.
 func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
 	if job.Recipe == nil {
 		return inspection.Forecast{}

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// gate bounds how many frames are under way in tiles, and with it the memory of decoded pictures that several workers
+// gate bounds how many frames are under way in tiles, and with it the memory of decoded images that several workers
 // share: so many of each class as there are workers. A frame that must wait holds its encoded bytes and nothing else.
 // Classes do not wait for each other, for frames that somebody replays are slow beside a line.
 type gate struct {

@@ -19,14 +19,14 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// GoldenInput is a picture that a model is asked about, and its template where the model compares with one.
+// GoldenInput is an image that a model is asked about, and its template where the model compares with one.
 type GoldenInput struct {
 	Name             string // for errors
 	Image, Reference []byte // PNG or JPEG
 }
 
-// checkGolden asks an opened model about the pictures of its golden set, in every way in which it runs here: each
-// picture in the smallest batch, and, if full, the largest batch full of them, by one thread and, where it does that,
+// checkGolden asks an opened model about the images of its golden set, in every way in which it runs here: each
+// image in the smallest batch, and, if full, the largest batch full of them, by one thread and, where it does that,
 // by all. Each run is a chore that waits for its turn. The error is a wrongAnswers that says by how much each answer is
 // off, or wraps inspection.ErrInvalid for a set that cannot be read.
 func (e *Engine) checkGolden(ctx context.Context, m *models.Model, l *loaded, full bool) error {
@@ -85,7 +85,7 @@ func (w *wrongAnswers) first() string {
 	return w.off[0]
 }
 
-// goldenRuns runs each picture in the smallest batch, then, if full, the largest batch full of them.
+// goldenRuns runs each image in the smallest batch, then, if full, the largest batch full of them.
 func (e *Engine) goldenRuns(ctx context.Context, l *loaded, pictures []goldenTensor, full bool, see func(picture int, a decode.Answer)) error {
 	sizes := l.session.BatchSizes()
 	smallest, largest := sizes[0], sizes[len(sizes)-1]
@@ -100,13 +100,13 @@ func (e *Engine) goldenRuns(ctx context.Context, l *loaded, pictures []goldenTen
 	return e.goldenRun(ctx, l, pictures, largest, 0, see)
 }
 
-// goldenTensor is a picture as the graph takes it.
+// goldenTensor is an image as the graph takes it.
 type goldenTensor struct {
-	inputs [][]byte // one for each picture input
+	inputs [][]byte // one for each image input
 	place  inspection.Placement
 }
 
-// goldenTensors decodes pictures for a model. It takes a thread beyond the engine's own, as loading does.
+// goldenTensors decodes images for a model. It takes a thread beyond the engine's own, as loading does.
 func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []GoldenInput) ([]goldenTensor, error) {
 	w, err := imaging.NewWorker(e.limits)
 	if err != nil {
@@ -133,7 +133,7 @@ func (e *Engine) goldenTensors(session Session, specs []imaging.Spec, inputs []G
 	return out, nil
 }
 
-// goldenFill fills a picture into slots, as a sample does, and keeps what they hold.
+// goldenFill fills an image into slots, as a sample does, and keeps what they hold.
 func goldenFill(w *imaging.Worker, picture *imaging.Picture, specs []imaging.Spec, in GoldenInput, slots [][]byte) (goldenTensor, error) {
 	defer picture.Forget() // it may have borrowed the bytes
 	var out goldenTensor
@@ -158,7 +158,7 @@ func goldenSlot(w *imaging.Worker, picture *imaging.Picture, spec imaging.Spec, 
 	var template *imaging.Template
 	if spec.NeedsReference() {
 		if in.Reference == nil {
-			return inspection.Placement{}, fmt.Errorf("%w: the model compares a picture with its template: name one", inspection.ErrInvalid)
+			return inspection.Placement{}, fmt.Errorf("%w: the model compares an image with its template: name one", inspection.ErrInvalid)
 		}
 		var err error
 		if template, err = w.NewTemplate(inspection.Template{Key: in.Name, Path: "golden set", Format: goldenFormat(in.Reference), Data: in.Reference}, spec, false); err != nil {
@@ -176,7 +176,7 @@ func goldenFormat(data []byte) inspection.ImageFormat {
 	return inspection.FormatJPEG
 }
 
-// fillGolden fills a batch with the pictures from the one numbered from on, over again where there are fewer.
+// fillGolden fills a batch with the images from the one numbered from on, over again where there are fewer.
 func fillGolden(batch Batch, size int, pictures []goldenTensor, from int) {
 	for at := range size {
 		for i, slot := range slotsOf(batch, size, at) {
@@ -185,7 +185,7 @@ func fillGolden(batch Batch, size int, pictures []goldenTensor, from int) {
 	}
 }
 
-// goldenRun runs one batch full of the pictures from the one numbered from on, over again where there are fewer, by one
+// goldenRun runs one batch full of the images from the one numbered from on, over again where there are fewer, by one
 // thread and, where the session has such runs, by all. see gets each answer.
 func (e *Engine) goldenRun(ctx context.Context, l *loaded, pictures []goldenTensor, size, from int, see func(picture int, a decode.Answer)) error {
 	batch, err := l.session.Lease(size)
@@ -220,13 +220,13 @@ func (e *Engine) goldenRun(ctx context.Context, l *loaded, pictures []goldenTens
 	return nil
 }
 
-// expectation is what a golden picture must give.
+// expectation is what a golden image must give.
 type expectation struct {
 	models.GoldenPicture
 	heatmap *image.Gray // nil: not compared
 }
 
-// goldenSet reads the pictures of a golden set.
+// goldenSet reads the images of a golden set.
 func goldenSet(m *models.Model) ([]expectation, []GoldenInput, error) {
 	var (
 		all    []expectation
@@ -372,7 +372,7 @@ func maskIoU(want string, got *inspection.Mask) (float64, error) {
 	}
 	w, err := (&inspection.Mask{Width: got.Width, Height: got.Height, Counts: want}).Decode()
 	if err != nil {
-		return 0, fmt.Errorf("the expected one is none for a picture of %dx%d: %w", got.Width, got.Height, err)
+		return 0, fmt.Errorf("the expected one is none for an image of %dx%d: %w", got.Width, got.Height, err)
 	}
 	both, either := 0, 0
 	for i := range g {
@@ -409,7 +409,7 @@ func compareHeatmap(x expectation, tolerance float64, got *decode.Map) string {
 	return ""
 }
 
-// GoldenPicture is what a model says of a picture, as a manifest's golden set states it; the files are named by the
+// GoldenPicture is what a model says of an image, as a manifest's golden set states it; the files are named by the
 // caller.
 type GoldenPicture struct {
 	Expect    []models.GoldenCandidate
@@ -417,7 +417,7 @@ type GoldenPicture struct {
 	Low, High float64
 }
 
-// RecordGolden returns what a model says of pictures on this device now, as its first graph runs by one thread:
+// RecordGolden returns what a model says of images on this device now, as its first graph runs by one thread:
 // candidates from reportAt on (0: as a golden set without one). It loads the model beside others and checks no golden
 // set. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrUnavailable or ErrClosed.
 func (e *Engine) RecordGolden(ctx context.Context, name, version string, reportAt float64, inputs []GoldenInput) ([]GoldenPicture, error) {
@@ -483,7 +483,7 @@ func drawHeatmap(h *decode.Map) (data []byte, low, high float64) {
 	return b.Bytes(), low, high
 }
 
-// GoldenFile is the name under which a picture lies in a version's folder.
+// GoldenFile is the name under which an image lies in a version's folder.
 func GoldenFile(name string, data []byte) string {
 	ending := ".jpg"
 	if goldenFormat(data) == inspection.FormatPNG {

@@ -23,7 +23,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// oracle is a device whose model finds one thing of score 0.9 in every picture, but for the way to run that is off.
+// oracle is a device whose model finds one thing of score 0.9 in every image, but for the way to run that is off.
 type oracle struct {
 	off   func(size int, wide bool) bool
 	wrong []string // graphs that are off in every way, or as in "int8 4" in batches of a size alone
@@ -106,7 +106,7 @@ func (b *oracleBatch) run(wide bool) ([]decode.Output, error) {
 	return []decode.Output{scores, boxes}, nil
 }
 
-// oracleModels is a repository of a model with two golden pictures, and with further graphs.
+// oracleModels is a repository of a model with two golden images, and with further graphs.
 func oracleModels(t *testing.T, variants ...string) *models.Repository {
 	t.Helper()
 	var picture bytes.Buffer
@@ -175,7 +175,7 @@ func TestAVersionIsReadyOnlyWithItsGoldenAnswers(t *testing.T) {
 				e.Release(r, ref)
 			} else {
 				says := "golden/a.png: spot at [2.0 2.0 6.0 6.0] score 0.800, want 0.900 +- 0.02"
-				if c.want = o.off(4, false) || o.off(4, true); c.want { // whose last sample is picture b's
+				if c.want = o.off(4, false) || o.off(4, true); c.want { // whose last sample is image b's
 					says = strings.Replace(says, "a.png", "b.png", 1)
 				}
 				if !errors.Is(err, inspection.ErrGolden) || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), "graph default on cpu") {

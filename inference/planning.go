@@ -110,7 +110,7 @@ func (e *Engine) openGood(ctx context.Context, m *models.Model, l *loaded, varia
 	if err != nil {
 		return nil, err
 	}
-	e.step(m, "it is asked about pictures whose answers are known")
+	e.step(m, "it is asked about images whose answers are known")
 	if err := e.checkGolden(ctx, m, l.on(variant, s), full); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -212,7 +212,7 @@ func (e *Engine) measure(ctx context.Context, m *models.Model, l *loaded, device
 	return e.planner.Measure(ctx, e.planKey(m, device), space, x)
 }
 
-// measuredOn returns the picture that a model is measured on: the first of its golden set, empty where it has none.
+// measuredOn returns the image that a model is measured on: the first of its golden set, empty where it has none.
 func (e *Engine) measuredOn(m *models.Model, l *loaded, s Session) ([]goldenTensor, error) {
 	_, inputs, err := goldenSet(m)
 	if err != nil || len(inputs) == 0 {

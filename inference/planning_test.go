@@ -162,7 +162,7 @@ func TestAModelIsMeasuredOnItsGoldenSet(t *testing.T) {
 		t.Fatal(err)
 	}
 	if blank, drawn := rt.blank.Load(), rt.drawn.Load(); blank > 0 || drawn == 0 {
-		t.Errorf("%d runs saw nothing and %d a picture, want a picture in all", blank, drawn)
+		t.Errorf("%d runs saw nothing and %d an image, want an image in all", blank, drawn)
 	}
 }
 

@@ -219,12 +219,12 @@ func (e *Engine) templates(r *inspection.Recipe, specs []imaging.Spec) (map[stri
 	return out, nil
 }
 
-// unlike says which template is nothing like the pictures that the model was made for. The error wraps
+// unlike says which template is nothing like the images that the model was made for. The error wraps
 // inspection.ErrInvalid.
 func unlike(templates map[string][]*imaging.Template, m *models.Model) error {
 	for _, key := range slices.Sorted(maps.Keys(templates)) {
 		if has, want := templates[key][0].Contrast(), m.Manifest.MadeFor.MinContrast; has < want {
-			return fmt.Errorf("%w: template %q is not like the pictures that model %s is made for (%s): its dark and bright parts are %.0f grey values apart, at least %.0f are wanted: "+
+			return fmt.Errorf("%w: template %q is not like the images that model %s is made for (%s): its dark and bright parts are %.0f grey values apart, at least %.0f are wanted: "+
 				"name a model that is made for this product; or, if it is, give the camera more light or contrast, and capture a new template", inspection.ErrInvalid, key, m.Ref.Name, m.Manifest.Description, has, want)
 		}
 	}

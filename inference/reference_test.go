@@ -56,8 +56,8 @@ func dataRoot() string {
 	return "../../shared/data"
 }
 
-// Our boxes and scores on real pictures are those that ONNX Runtime gives in Python, by a program that shares no code
-// with ours. What differs is the picture's way to the tensor: OpenCV's and Pillow's decoders are one library, but a
+// Our boxes and scores on real images are those that ONNX Runtime gives in Python, by a program that shares no code
+// with ours. What differs is the image's way to the tensor: OpenCV's and Pillow's decoders are one library, but a
 // bilinear resize is rounded in another fixed point, by one step of 255 here and there (measured: scores 0.010, boxes
 // 1.4 px at most). Halving by area is exact, and so are the board layers.
 func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
@@ -81,7 +81,7 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 				t.Fatal(err)
 			}
 			e := newEngine(t, newORT(t), referenceModels(t, ref))
-			held := openRecipe(ref.Model, max(ref.Floor, 0.01)) // keeps the model loaded from picture to picture
+			held := openRecipe(ref.Model, max(ref.Floor, 0.01)) // keeps the model loaded from image to image
 			if ref.Model == "pcb-pair" {
 				held.Reference.Templates = template(t, "top")
 			}
@@ -127,7 +127,7 @@ func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
 			if compared == 0 {
 				t.Fatal("nothing was compared")
 			}
-			t.Logf("%d candidates on %d pictures: scores differ by at most %.5f, boxes by %.3f px", compared, len(ref.Pictures), worstScore, worstBox)
+			t.Logf("%d candidates on %d images: scores differ by at most %.5f, boxes by %.3f px", compared, len(ref.Pictures), worstScore, worstBox)
 		})
 	}
 }

@@ -21,10 +21,10 @@ type sample struct {
 	since     time.Time            // when it was queued
 	filled    time.Time            // when its slot was full
 	place     inspection.Placement // in the first input, which is the one that boxes refer to
-	shared    *imaging.Picture     // where its tiles are filled from; nil: it goes whole, in the worker's own picture
+	shared    *imaging.Picture     // where its tiles are filled from; nil: it goes whole, in the worker's own image
 
 	facts    inspection.ImageFacts
-	unlike   string // why the picture is not one that the model was made for; empty: it is
+	unlike   string // why the image is not one that the model was made for; empty: it is
 	lighting string // as Observation.Lighting
 	answer   decode.Answer
 	timings  inspection.Timings
@@ -127,10 +127,10 @@ func (s *sample) align(t *thread) (shift imaging.Shift, err error) {
 	switch {
 	case err != nil:
 	case match.Difference > limits.MaxDifference:
-		s.unlike = fmt.Sprintf("%.0f %% of the picture differs from its template %q, at most %.0f %% may: "+remedy,
+		s.unlike = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
 			100*match.Difference, template.Key(), 100*limits.MaxDifference, s.in.model.ref.Name)
 	case match.Similarity < limits.MinSimilarity:
-		s.unlike = fmt.Sprintf("the layout of the picture differs from its template %q, similarity %.2f is below %g: "+remedy,
+		s.unlike = fmt.Sprintf("the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
 			template.Key(), match.Similarity, limits.MinSimilarity, s.in.model.ref.Name)
 	}
 	return shift, err

@@ -8,10 +8,10 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 )
 
-// maxSkipped bounds how many sizes of pictures are told apart for one model.
+// maxSkipped bounds how many sizes of images are told apart for one model.
 const maxSkipped = 16
 
-// skips is of which pictures a model's filter leaves pixels out, so that a thin defect may lie unseen between those
+// skips is of which images a model's filter leaves pixels out, so that a thin defect may lie unseen between those
 // that it reads.
 type skips struct {
 	mu    sync.Mutex
@@ -20,7 +20,7 @@ type skips struct {
 	most  float64
 }
 
-// see notes a picture of a size, decoded as that or smaller, that the model gets or will get. It says what must be said
+// see notes an image of a size, decoded as that or smaller, that the model gets or will get. It says what must be said
 // of the size where that is new, and reports whether pixels are left out.
 func (s *skips) see(specs []imaging.Spec, size, decoded image.Point) (text string, skipped bool) {
 	most := 0.0
@@ -39,22 +39,22 @@ func (s *skips) see(specs []imaging.Spec, size, decoded image.Point) (text strin
 		s.sizes = map[image.Point]bool{}
 	}
 	s.sizes[size] = true
-	text = fmt.Sprintf("pictures of %d x %d px are shrunk %.3g times by interpolation: linear, which reads 2 of every %.3g px: a thin defect between them is not seen: "+
-		"write interpolation: antialias in a new version of the model and measure that, or cut the pictures into tiles by the recipe", size.X, size.Y, most, most)
+	text = fmt.Sprintf("images of %d x %d px are shrunk %.3g times by interpolation: linear, which reads 2 of every %.3g px: a thin defect between them is not seen: "+
+		"write interpolation: antialias in a new version of the model and measure that, or cut the images into tiles by the recipe", size.X, size.Y, most, most)
 	if most > s.most {
 		s.worst, s.most = text, most
 	}
 	return text, true
 }
 
-// warning returns what was said of the size that loses most; empty: no pixel is left out of any picture so far.
+// warning returns what was said of the size that loses most; empty: no pixel is left out of any image so far.
 func (s *skips) warning() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.worst
 }
 
-// foresee warns of a size of pictures that a model will get.
+// foresee warns of a size of images that a model will get.
 func (e *Engine) foresee(l *loaded, size image.Point) {
 	if text, _ := l.skips.see(l.specs, size, size); text != "" {
 		e.log.Warn("model does not see every pixel", "model", l.ref.Name, "version", l.ref.Version, "why", text)

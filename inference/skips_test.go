@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// skipping returns an engine whose model shrinks pictures by a filter, made ready for a recipe, with what it logs.
+// skipping returns an engine whose model shrinks images by a filter, made ready for a recipe, with what it logs.
 func skipping(t *testing.T, filter string, tiling inspection.Tiling) (*Engine, *bytes.Buffer, func(w, h int)) {
 	t.Helper()
 	manifest := strings.Replace(spotsManifest, "resize: none", "resize: stretch"+filter, 1)
@@ -59,18 +59,18 @@ func TestAFilterThatSkipsPixelsSaysSo(t *testing.T) {
 	warned(t, e, said, 0, 0, "")
 	inspect(96, 64)
 	inspect(96, 64)
-	warned(t, e, said, 1, 2, "pictures of 96 x 64 px are shrunk 3 times")
+	warned(t, e, said, 1, 2, "images of 96 x 64 px are shrunk 3 times")
 	inspect(64, 256)
 	inspect(96, 96)
-	warned(t, e, said, 3, 4, "pictures of 64 x 256 px are shrunk 8 times")
+	warned(t, e, said, 3, 4, "images of 64 x 256 px are shrunk 8 times")
 }
 
 func TestSkippedPixelsAreForeseen(t *testing.T) {
 	tiles := inspection.Tiling{Width: 128, Height: 128, Overlap: 16}
 	e, said, inspect := skipping(t, ", interpolation: linear", tiles)
-	warned(t, e, said, 1, 0, "pictures of 128 x 128 px are shrunk 4 times")
+	warned(t, e, said, 1, 0, "images of 128 x 128 px are shrunk 4 times")
 	inspect(300, 200) // once, however many tiles it has
-	warned(t, e, said, 1, 1, "pictures of 128 x 128 px")
+	warned(t, e, said, 1, 1, "images of 128 x 128 px")
 }
 
 func TestOtherFiltersSkipNothing(t *testing.T) {

@@ -32,7 +32,7 @@ type Status struct {
 	Recipes    []inspection.RecipeRef // prepared with it
 	// how its runs differ from what was measured, with the next step; empty: they do not
 	Drift string
-	// of which pictures it does not see every pixel, with the next step; empty: of none so far
+	// of which images it does not see every pixel, with the next step; empty: of none so far
 	Skips    string
 	Lighting []string // cameras whose lighting is not that of its training images
 }

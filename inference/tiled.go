@@ -32,7 +32,7 @@ type tiled struct {
 	refs     atomic.Int64             // tiles that are not released, and its caller
 }
 
-// cut returns the tiles of a picture, none where it goes whole. Errors wrap inspection.ErrImage.
+// cut returns the tiles of an image, none where it goes whole. Errors wrap inspection.ErrImage.
 func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
 	t := in.recipe.Tiling
 	if t == (inspection.Tiling{}) {
@@ -44,7 +44,7 @@ func (e *Engine) cut(in *instance, im inspection.Image) (tiling.Grid, error) {
 	}
 	letterboxed := !slices.ContainsFunc(in.model.specs, func(s imaging.Spec) bool { return s.Resize != imaging.Letterbox })
 	if (h.Width < t.Width || h.Height < t.Height) && !letterboxed {
-		return tiling.Grid{}, fmt.Errorf("%w: a picture of %d x %d px has no whole tile of %d x %d, and the model takes no other shape", inspection.ErrImage, h.Width, h.Height, t.Width, t.Height)
+		return tiling.Grid{}, fmt.Errorf("%w: an image of %d x %d px has no whole tile of %d x %d, and the model takes no other shape", inspection.ErrImage, h.Width, h.Height, t.Width, t.Height)
 	}
 	return tiling.Cut(t, h.Width, h.Height)
 }
@@ -73,7 +73,7 @@ func (e *Engine) doTiles(ctx context.Context, order Order, s *sample, g tiling.G
 	return f.sum()
 }
 
-// pledgeOf stands for left tiles of a frame with an order. A tile is filled from pixels, as a raw picture of its size
+// pledgeOf stands for left tiles of a frame with an order. A tile is filled from pixels, as a raw image of its size
 // is.
 func pledgeOf(order Order, in *instance, g tiling.Grid, left int) *schedule.Pledge[Session] {
 	r, source := g.Tiles[len(g.Tiles)-1], order.Source
@@ -170,7 +170,7 @@ func (f *tiled) sum() (err error) {
 	return nil
 }
 
-// release gives back one reference; with the last one the decoded picture and the frame's bytes go.
+// release gives back one reference; with the last one the decoded image and the frame's bytes go.
 func (f *tiled) release() {
 	if f.refs.Add(-1) > 0 {
 		return

@@ -83,7 +83,7 @@ func pngJob(t testing.TB, seq uint64, im *image.Gray) inspection.Job {
 	return j
 }
 
-// crop copies a part of a picture.
+// crop copies a part of an image.
 func crop(im *image.Gray, r image.Rectangle) *image.Gray {
 	out := image.NewGray(image.Rect(0, 0, r.Dx(), r.Dy()))
 	for y := range r.Dy() {
@@ -92,7 +92,7 @@ func crop(im *image.Gray, r image.Rectangle) *image.Gray {
 	return out
 }
 
-// around returns the tile-sized part of a picture in whose middle a box lies, as far as the picture's borders allow.
+// around returns the tile-sized part of an image in whose middle a box lies, as far as the image's borders allow.
 func around(b image.Rectangle, of image.Rectangle) image.Rectangle {
 	x := min(max((b.Min.X+b.Max.X-tiles.Width)/2, 0), of.Dx()-tiles.Width)
 	y := min(max((b.Min.Y+b.Max.Y-tiles.Height)/2, 0), of.Dy()-tiles.Height)
@@ -189,7 +189,7 @@ func (f boardFigures) check(t testing.TB) {
 	}
 }
 
-// A drawn board of 18 tiles, with 200 defects of which each is half a point: as many are found in tiles as in pictures
+// A drawn board of 18 tiles, with 200 defects of which each is half a point: as many are found in tiles as in images
 // of their own.
 func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
 	e := newEngine(t, newORT(t), shippedModels(t))

@@ -173,7 +173,7 @@ func (e *Engine) idle(t *testing.T) {
 	}
 	for _, slot := range e.gate.slots {
 		if len(slot) != 0 {
-			t.Errorf("%d decoded pictures are still held", len(slot))
+			t.Errorf("%d decoded images are still held", len(slot))
 		}
 	}
 }
@@ -339,7 +339,7 @@ func TestATileThatFailsFailsItsFrameOnce(t *testing.T) {
 		{"the first tile's output", grey(1000, 80, image.Rect(0, 0, 2, 2), nonsense, nil), inspection.ErrModelOutput, 8},
 		{"an early tile's output", grey(4000, 80, image.Rect(40, 0, 42, 2), nonsense, nil), inspection.ErrModelOutput, 16},
 		{"an early tile's run", grey(4000, 80, image.Rect(40, 0, 42, 2), poison, nil), errBad, 16},
-		{"half a picture", truncated, inspection.ErrImage, 0},
+		{"half an image", truncated, inspection.ErrImage, 0},
 		{"no header", inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("PNG"))}, inspection.ErrImage, 0},
 		{"too many tiles", grey(100_000, 100, image.Rectangle{}, 0, nil), inspection.ErrImageTooLarge, 0},
 	} {
@@ -516,7 +516,7 @@ func TestDecodedPicturesAreBounded(t *testing.T) {
 			}
 		}
 		if most != 2 || refused != 2 { // 2 under way, 20 wait
-			t.Errorf("%d decoded pictures at the same time, %d frames refused; want 2 and 2 of 24", most, refused)
+			t.Errorf("%d decoded images at the same time, %d frames refused; want 2 and 2 of 24", most, refused)
 		}
 		quiet(t, e.Close())
 		e.idle(t)

@@ -247,7 +247,7 @@ func slotsOf(batch Batch, size, at int) [][]byte {
 	return slots
 }
 
-// clearSlots empties the slots from the one numbered from, so that no earlier picture is run again as padding.
+// clearSlots empties the slots from the one numbered from, so that no earlier image is run again as padding.
 func clearSlots(batch Batch, size, from int) {
 	for at := from; at < size; at++ {
 		for _, slot := range slotsOf(batch, size, at) {

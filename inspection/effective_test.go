@@ -151,9 +151,9 @@ func TestEffectiveOfARefusedImage(t *testing.T) {
 	r.Image.MinMean = ptr(200)
 	j := r.Judge(seen(at("short", 0.9))).Judgement(Job{Recipe: r}, "n1", nil, Timings{}, epoch)
 	if got := Effective([]Judgement{j}, nil, nil); got.Verdict != Fail {
-		t.Fatalf("a dark picture with a short: got %v, want FAIL", got)
+		t.Fatalf("a dark image with a short: got %v, want FAIL", got)
 	}
 	if got := Effective([]Judgement{j}, nil, []Disposition{disposition(1, FalseCall, 0, 1)}); got.Verdict != Undetermined {
-		t.Errorf("the short is a false call, the picture stays dark: got %v, want UNDETERMINED", got)
+		t.Errorf("the short is a false call, the image stays dark: got %v, want UNDETERMINED", got)
 	}
 }

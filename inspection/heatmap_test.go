@@ -134,7 +134,7 @@ func TestHeatmapWithoutPNG(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := h.WithoutPNG(); got.PNG != nil || got.Area != h.Area || got.Low != 2 || h.PNG == nil {
-		t.Errorf("got %+v of %+v, want all but the picture, and the original untouched", got, h)
+		t.Errorf("got %+v of %+v, want all but the image, and the original untouched", got, h)
 	}
 	if got := (*Heatmap)(nil).WithoutPNG(); got != nil {
 		t.Errorf("of none: got %+v", got)

@@ -44,7 +44,7 @@ func TestNothingIsCalledAgainstAWrongTemplate(t *testing.T) {
 	if got := r.Judge(o); got.Verdict != Fail {
 		t.Errorf("the right template: got %+v, want FAIL", got)
 	}
-	o.Unlike = "79 % of the picture differs"
+	o.Unlike = "79 % of the image differs"
 	got := r.Judge(o)
 	if got.Verdict != Undetermined || got.Reason != ReasonReference || got.Detail != o.Unlike || got.Defects[0].Called {
 		t.Errorf("a wrong template: got %+v, want UNDETERMINED and nothing called", got)

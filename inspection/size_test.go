@@ -57,7 +57,7 @@ func TestJudgeAnotherSize(t *testing.T) {
 			}
 			_, known := recipe(tt.sizes).SizeOf(tt.view)
 			if d := got.Defects[0]; tt.want == Undetermined && (d.Called || known && (d.BoxMM != nil || d.Region != "")) {
-				t.Errorf("got %+v, want a candidate that is not called, nor placed in a picture of another size", d)
+				t.Errorf("got %+v, want a candidate that is not called, nor placed in an image of another size", d)
 			}
 		})
 	}

@@ -56,7 +56,7 @@ var contrib = strings.Fields(`
 
 // CheckGraph reads the bytes of a model.onnx and refuses a graph that no node takes, whatever its manifest: one above
 // MaxGraph, one that keeps tensors in other files, that needs operators which ONNX Runtime does not have or a newer
-// ONNX Runtime, or that has no picture input. Graphs within graphs count. It runs nothing. The error wraps
+// ONNX Runtime, or that has no image input. Graphs within graphs count. It runs nothing. The error wraps
 // inspection.ErrInvalid and lists everything, one per line, each with its remedy. The answer is what the graph says of
 // itself.
 func CheckGraph(graph []byte) (*onnx.Model, error) {
@@ -153,10 +153,10 @@ func noPictureInput(m *onnx.Model) error {
 	if len(names) == 0 {
 		names = []string{"none"}
 	}
-	return fmt.Errorf("no picture input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32 or uint8; the graph's inputs are %s: export the network with its picture as input, in float32 (half=False)", shorten(names))
+	return fmt.Errorf("no image input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32 or uint8; the graph's inputs are %s: export the network with its image as input, in float32 (half=False)", shorten(names))
 }
 
-// TakesPicture reports whether an input can be filled with a picture: it has four axes, or three without a
+// TakesPicture reports whether an input can be filled with an image: it has four axes, or three without a
 // batch, and is float32 or uint8.
 func TakesPicture(t onnx.Tensor) bool {
 	return (len(t.Shape) == 4 || len(t.Shape) == 3) && (t.Type == string(Float32) || t.Type == string(Uint8))

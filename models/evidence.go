@@ -27,7 +27,7 @@ const (
 )
 
 // Normalization is what anomalib 1 writes into metadata.json beside a graph whose scores are raw. A raw score s becomes
-// (s - threshold) / (max - min) + 0.5, cut to 0..1: the threshold of the picture's score is image_threshold, that of
+// (s - threshold) / (max - min) + 0.5, cut to 0..1: the threshold of the image's score is image_threshold, that of
 // the map pixel_threshold. All are finite, and each max above its min.
 type Normalization struct {
 	ImageThreshold float64 `yaml:"image_threshold"` // required

@@ -45,7 +45,7 @@ func TestGoldenRefuses(t *testing.T) {
 	pair := strings.Replace(minimal, "    resize: letterbox\n", "    resize: letterbox\n    sources: [frame, reference]\n", 1)
 	picture := func(fields string) string { return "golden: {pictures: [{" + fields + "}]}\n" }
 	for _, c := range []struct{ name, manifest, golden, want string }{
-		{"no picture", minimal, "golden: {report_at: 0.5}\n", "golden.pictures: 0 pictures: list 1 to 16"},
+		{"no image", minimal, "golden: {report_at: 0.5}\n", "golden.pictures: 0 images: list 1 to 16"},
 		{"no image", minimal, picture("expect: []"), "golden.pictures[0].image: required"},
 		{"no list", minimal, picture("image: a.png"), "golden.pictures[0].expect: required"},
 		{"up and out", minimal, picture("image: ../a.png, expect: []"), "golden.pictures[0].image: \"../a.png\": want a path within"},
@@ -54,11 +54,11 @@ func TestGoldenRefuses(t *testing.T) {
 		{"hidden", minimal, picture("image: .a.png, expect: []"), "want a path within"},
 		{"a graph", minimal, picture("image: model.onnx, expect: []"), "want a name that ends in .png, .jpg, .jpeg"},
 		{"a class that there is not", minimal, picture("image: a.png, expect: [{class: hole, score: 0.9, box: [1,2,3,4]}]"), "expect[0].class: \"hole\": want one of labels"},
-		{"below report_at", minimal, "golden: {report_at: 0.5, pictures: [{image: a.png, expect: [{class: dent, score: 0.4, box: [1,2,3,4]}]}]}\n", "expect[0].score: 0.4: want a score from golden.report_at, 0.5, to 1"},
+		{"below report_at", minimal, "golden: {report_at: 0.5, images: [{image: a.png, expect: [{class: dent, score: 0.4, box: [1,2,3,4]}]}]}\n", "expect[0].score: 0.4: want a score from golden.report_at, 0.5, to 1"},
 		{"a box inside out", minimal, picture("image: a.png, expect: [{class: dent, score: 0.9, box: [3,2,1,4]}]"), "expect[0].box"},
 		{"three sides", minimal, picture("image: a.png, expect: [{class: dent, score: 0.9, box: [1,2,3]}]"), "expect[0].box"},
-		{"report_at near the floor", minimal, "golden: {report_at: 0.02, pictures: [{image: a.png, expect: []}]}\n", "golden.report_at: 0.02: want at least 0.03"},
-		{"no tolerance", minimal, "golden: {tolerance: {score: 0}, pictures: [{image: a.png, expect: []}]}\n", "golden.tolerance.score: 0: want a number above 0"},
+		{"report_at near the floor", minimal, "golden: {report_at: 0.02, images: [{image: a.png, expect: []}]}\n", "golden.report_at: 0.02: want at least 0.03"},
+		{"no tolerance", minimal, "golden: {tolerance: {score: 0}, images: [{image: a.png, expect: []}]}\n", "golden.tolerance.score: 0: want a number above 0"},
 		{"a template that nobody needs", minimal, picture("image: a.png, reference: b.png, expect: []"), "golden.pictures[0].reference: has no effect"},
 		{"a template that is missing", pair, picture("image: a.png, expect: []"), "golden.pictures[0].reference: required"},
 		{"a flat heatmap", minimal, picture("image: a.png, expect: [], heatmap: {file: h.png, low: 1, high: 1}"), "heatmap.high: 1: want a score above low"},
@@ -87,18 +87,18 @@ func TestTheDigestCoversTheGoldenSet(t *testing.T) {
 	}
 	fsys["pair/1/golden/a.png"].Data = []byte("Picture")
 	if other, err := open(t, Root{"here", fsys}).Get("pair", ""); err != nil || other.Ref.Digest == m.Ref.Digest {
-		t.Errorf("another picture, the same digest (%v)", err)
+		t.Errorf("another image, the same digest (%v)", err)
 	}
 	if _, err := m.Graph(); err == nil || !strings.Contains(err.Error(), "changed on disk") {
-		t.Errorf("the picture changed: got %v, want an error that says so", err)
+		t.Errorf("the image changed: got %v, want an error that says so", err)
 	}
 	fsys["pair/1/golden/a.png"].Data = make([]byte, maxGoldenFile+1)
 	if _, err := open(t, Root{"here", fsys}).Get("pair", ""); err == nil || !strings.Contains(err.Error(), "more than the 8388608") {
-		t.Errorf("a picture of %d bytes: got %v, want a refusal", maxGoldenFile+1, err)
+		t.Errorf("an image of %d bytes: got %v, want a refusal", maxGoldenFile+1, err)
 	}
 	delete(fsys, "pair/1/golden/a.png")
 	if _, err := open(t, Root{"here", fsys}).Get("pair", ""); err == nil || !strings.Contains(err.Error(), "a.png") {
-		t.Errorf("no picture: got %v, want an error that names it", err)
+		t.Errorf("no image: got %v, want an error that names it", err)
 	}
 }
 

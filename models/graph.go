@@ -27,17 +27,17 @@ type GraphInfo struct {
 	Inputs       []TensorInfo
 	Outputs      []TensorInfo
 	LargestBatch int  // that the graph answers, whatever its shapes say, as LargestBatch returns it; 0: any
-	OneScale     bool // of all pictures of a batch, as OneScale returns it
+	OneScale     bool // of all images of a batch, as OneScale returns it
 }
 
 // openBatch reports whether an input takes batches of any size. One that takes a batch of 1 alone is run for each
-// picture.
+// image.
 func (g GraphInfo) openBatch() bool {
 	return slices.ContainsFunc(g.Inputs, func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] < 1 })
 }
 
-// LargestBatch returns the most pictures that a graph answers for together, by its metadata; 0 where they say nothing
-// of that. Ultralytics' exports with nms=True loop over the pictures, and the loop is unrolled for the batch of the
+// LargestBatch returns the most images that a graph answers for together, by its metadata; 0 where they say nothing
+// of that. Ultralytics' exports with nms=True loop over the images, and the loop is unrolled for the batch of the
 // export: in what lies beyond nothing is found, without an error, though the batch of the input is open.
 func LargestBatch(metadata map[string]string) int {
 	if !strings.Contains(metadata["args"], "'nms': True") {
@@ -51,7 +51,7 @@ func LargestBatch(metadata map[string]string) int {
 }
 
 // OneScale reports whether a graph makes the scale of its 8-bit numbers while it runs, as those of ONNX Runtime's
-// quantize_dynamic do. All pictures of a batch share it: beside a bright part, the scratch on a dark one is lost.
+// quantize_dynamic do. All images of a batch share it: beside a bright part, the scratch on a dark one is lost.
 func OneScale(m *onnx.Model) bool {
 	return m.Uses("DynamicQuantizeLinear") || slices.Contains(m.Operators, onnx.Operator{Domain: "com.microsoft", Name: "DynamicQuantizeMatMul"})
 }
@@ -68,7 +68,7 @@ func (m Manifest) Check(g GraphInfo) error {
 	}
 	for _, t := range g.Inputs {
 		if !m.feeds(t.Name) {
-			c.differ("inputs", "the manifest has no entry for the graph's input %q %v: add one, or one of constants if it is no picture", t.Name, t.Shape)
+			c.differ("inputs", "the manifest has no entry for the graph's input %q %v: add one, or one of constants if it is no image", t.Name, t.Shape)
 		}
 	}
 	axes := m.OutputAxes()
@@ -78,11 +78,11 @@ func (m Manifest) Check(g GraphInfo) error {
 	c.masks(m, g.Outputs)
 	for _, size := range m.BatchSizes {
 		if g.LargestBatch > 0 && size > g.LargestBatch && g.openBatch() {
-			c.differ("batch_sizes", "%d: the graph was exported with nms=True for a batch of %d and finds nothing in the pictures beyond: remove %d, or export with batch=%d", size, g.LargestBatch, size, size)
+			c.differ("batch_sizes", "%d: the graph was exported with nms=True for a batch of %d and finds nothing in the images beyond: remove %d, or export with batch=%d", size, g.LargestBatch, size, size)
 		}
 	}
 	if i := slices.IndexFunc(g.Inputs, func(t TensorInfo) bool { return len(t.Shape) == 4 && t.Shape[0] > 1 }); i >= 0 && g.OneScale {
-		c.differ("batch_sizes", "the graph's input %q has a fixed batch of %d, and one scale is made for all pictures of a batch (DynamicQuantizeLinear): what one shows depends on the others: export with an open batch, or use quantize_static", g.Inputs[i].Name, g.Inputs[i].Shape[0])
+		c.differ("batch_sizes", "the graph's input %q has a fixed batch of %d, and one scale is made for all images of a batch (DynamicQuantizeLinear): what one shows depends on the others: export with an open batch, or use quantize_static", g.Inputs[i].Name, g.Inputs[i].Shape[0])
 	}
 	if len(c.errs) > 0 {
 		return fmt.Errorf("%w: manifest and graph disagree: %w", inspection.ErrInvalid, errors.Join(c.errs...))
@@ -135,7 +135,7 @@ func (c *comparison) input(m Manifest, field string, in Input, all []TensorInfo)
 	switch len(t.Shape) {
 	case 4:
 		c.batch(m, t)
-	case 3: // one picture, and no batch
+	case 3: // one image, and no batch
 		axes, fields = axes[1:], fields[1:]
 	default:
 		c.differ(field+".name", "the manifest asks for 4 axes, or 3 without a batch, the graph's input %q has %d: %v", t.Name, len(t.Shape), t.Shape)

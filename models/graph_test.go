@@ -69,7 +69,7 @@ func TestCheckNamesFieldAndBothValues(t *testing.T) {
 		want   []string
 	}{
 		{"input name", func(g *GraphInfo) { g.Inputs[0].Name = "x" }, []string{`inputs[0].name: the manifest says "images", the graph's inputs are x`, `inputs: the manifest has no entry for the graph's input "x"`}},
-		{"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.OneScale = 2, true }, []string{"one scale is made for all pictures of a batch", "use quantize_static"}},
+		{"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.OneScale = 2, true }, []string{"one scale is made for all images of a batch", "use quantize_static"}},
 		{"batch beyond a loop", func(g *GraphInfo) { g.LargestBatch = 1 }, []string{"batch_sizes: 2: the graph was exported with nms=True for a batch of 1", "remove 2, or export with batch=2"}},
 		{"input type", func(g *GraphInfo) { g.Inputs[0].Type = "uint8" }, []string{"inputs[0].type: the manifest asks for float32", "is uint8"}},
 		{"input rank", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{160, 320} }, []string{"inputs[0].name", "4 axes", "has 2"}},

@@ -196,7 +196,7 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"constant not a number", "output:", "constants: [{name: a, type: float32, values: [.nan]}]\noutput:", "constants[0].values[0]: NaN"},
 		{"constant bool", "output:", "constants: [{name: a, type: bool, values: [2]}]\noutput:", "constants[0].values[0]: 2"},
 		{"constant twice", "output:", "constants: [{name: a, type: bool, values: [1]}, {name: a, type: bool, values: [1]}]\noutput:", `constants[1].name: "a" is named twice`},
-		{"constant is a picture", "output:", "constants: [{name: images, type: bool, values: [1]}]\noutput:", `constants[0].name: "images" is named twice`},
+		{"constant is an image", "output:", "constants: [{name: images, type: bool, values: [1]}]\noutput:", `constants[0].name: "images" is named twice`},
 		{"floor zero", "decoder: ssd", "decoder: ssd\n  score_floor: 0", "m.yaml:11: output.score_floor: 0"},
 		{"floor not a number", "decoder: ssd", "decoder: ssd\n  score_floor: .nan", "output.score_floor: NaN"},
 		{"background for yolox", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}\n  strides: [8, 16]\n  background: 0", "m.yaml:13: output.background: has no effect"},

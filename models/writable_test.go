@@ -229,7 +229,7 @@ func TestABadUploadIsRefusedAndLeavesNothing(t *testing.T) {
 		{what: "no version", name: "pair", version: "01", files: goodFiles("x"), want: `version "01"`},
 		{what: "no graph", name: "pair", version: "3", files: without(GraphFile), want: "model.onnx was not sent"},
 		{what: "no manifest", name: "pair", version: "3", files: without(ManifestFile), want: "model.yaml was not sent"},
-		{what: "no golden picture", name: "pair", version: "3", files: without("golden/a.png"), want: "golden/a.png was not sent"},
+		{what: "no golden image", name: "pair", version: "3", files: without("golden/a.png"), want: "golden/a.png was not sent"},
 		{what: "a file too many", name: "pair", version: "3", files: with("notes.txt", []byte("hi")), want: "does not list notes.txt"},
 		{what: "a way out", name: "pair", version: "3", files: with("../../evil", []byte("hi")), want: `file "../../evil"`},
 		{what: "an absolute path", name: "pair", version: "3", files: with("/tmp/evil", []byte("hi")), want: `file "/tmp/evil"`},

@@ -54,7 +54,7 @@ func damagedFrames(h *testNode) []damaged {
 	unlabelled := jpeg
 	unlabelled.Image.Format = inspection.FormatUnknown
 	add("no format", unlabelled, inspection.ReasonImage)
-	add("text", withBytes(jpeg, bytes.Repeat([]byte("this is no picture\n"), 500)), inspection.ReasonImage)
+	add("text", withBytes(jpeg, bytes.Repeat([]byte("this is no image\n"), 500)), inspection.ReasonImage)
 	add("a PNG of 65535 x 65535", withBytes(png, pngBomb(clean)), inspection.ReasonImageTooLarge)
 	add("a JPEG of 65535 x 65535", withBytes(jpeg, jpegBomb(bytesOf(jpeg))), inspection.ReasonImageTooLarge)
 	return all
@@ -84,7 +84,7 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 	whole := [2]inspection.Frame{h.board(h.good(), inspection.FormatJPEG), h.board(h.bad(), inspection.FormatJPEG)}
 	want := [2]inspection.Verdict{h.judge(s, whole[0]).Verdict, h.judge(s, whole[1]).Verdict}
 	if want[0] != inspection.Pass || want[1] != inspection.Fail {
-		t.Fatalf("the whole pictures are %v, want PASS and FAIL", want)
+		t.Fatalf("the whole images are %v, want PASS and FAIL", want)
 	}
 	all := damagedFrames(h)
 	var tickets, between []*camera.Ticket
@@ -94,7 +94,7 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 	for i, d := range all {
 		checkRefused(t, h, d, h.settled(tickets[i]))
 		if o := h.settled(between[i]); o.Verdict != want[i%2] || o.Source != inspection.SourceModel {
-			t.Errorf("the whole picture after %q: %v by %v, want %v by the model", d.name, o.Verdict, o.Source, want[i%2])
+			t.Errorf("the whole image after %q: %v by %v, want %v by the model", d.name, o.Verdict, o.Source, want[i%2])
 		}
 	}
 	seqs := map[uint64]int{}
@@ -108,7 +108,7 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 	}
 	for _, i := range []int{40, 41, len(all) - 1} { // what could not be judged can be looked at, as it came
 		id := h.settled(tickets[i]).Answer.ID
-		nodetest.Until(t, "the damaged picture is kept", func() error {
+		nodetest.Until(t, "the damaged image is kept", func() error {
 			if r := h.get(id); r.Image.State != inspection.ImageKept {
 				return errors.New(r.Image.State.String())
 			}

@@ -50,13 +50,13 @@ func TestAnotherImageUnderTheSameKeyIsAConflict(t *testing.T) {
 	for range 2 { // reported again, recorded once
 		a := c.deliver(withBytes(good, append(bytesOf(good), 0)), 1, 2)
 		if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict || !a.Recorded {
-			t.Errorf("another picture: %v, %q, recorded %v; want a recorded UNDETERMINED, FRAME_CONFLICT", a.Verdict, a.Effect.Reason, a.Recorded)
+			t.Errorf("another image: %v, %q, recorded %v; want a recorded UNDETERMINED, FRAME_CONFLICT", a.Verdict, a.Effect.Reason, a.Recorded)
 		}
 	}
 	a := c.deliver(good, 1, 3)
 	c.close()
 	if a.Verdict != inspection.Undetermined || !a.Repeated {
-		t.Errorf("the first picture again: %v, repeated %v; want UNDETERMINED, for nobody knows which one the part has", a.Verdict, a.Repeated)
+		t.Errorf("the first image again: %v, repeated %v; want UNDETERMINED, for nobody knows which one the part has", a.Verdict, a.Repeated)
 	}
 	rs := h.list(inspection.Query{})
 	if len(rs) != 1 || len(rs[0].Judgements) != 2 || rs[0].Judgements[1].Role != inspection.RoleDuplicate || rs[0].Effective.Verdict != inspection.Undetermined {

@@ -110,10 +110,10 @@ func TestEvidenceComesOutOfTheRecord(t *testing.T) {
 
 			good := h.judge(s, dark(t, false))
 			if good.Verdict != inspection.Pass || good.Source != inspection.SourceModel {
-				t.Errorf("a picture without a spot: got %v by %v, %q; want PASS", good.Verdict, good.Source, good.Reason)
+				t.Errorf("an image without a spot: got %v by %v, %q; want PASS", good.Verdict, good.Source, good.Reason)
 			}
 			if g := h.get(good.Answer.ID).Judgements[0]; (g.Heatmap != nil) != (c.task == "anomaly") || len(g.Called()) != 0 {
-				t.Errorf("a picture without a spot: got heatmap %v and %d called", g.Heatmap, len(g.Called()))
+				t.Errorf("an image without a spot: got heatmap %v and %d called", g.Heatmap, len(g.Called()))
 			}
 		})
 	}
@@ -154,10 +154,10 @@ func (h *testNode) checkHeatmap(want bool, answered inspection.Judgement, r insp
 	}
 	for where, light := range map[string]*inspection.Heatmap{"answer": answered.Heatmap, "list": listed[0].Judgements[0].Heatmap} {
 		if light == nil || light.High != 1 || light.Area != m.Area || len(light.PNG) != 0 {
-			h.t.Errorf("the %s has the heatmap %+v, want all but its picture", where, light)
+			h.t.Errorf("the %s has the heatmap %+v, want all but its image", where, light)
 		}
 	}
 	if status != 200 || header.Get("Content-Type") != "image/png" || !slices.Equal(body, m.PNG) {
-		h.t.Errorf("over HTTP: status %d, %d bytes, %v; want the picture", status, len(body), header)
+		h.t.Errorf("over HTTP: status %d, %d bytes, %v; want the image", status, len(body), header)
 	}
 }

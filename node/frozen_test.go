@@ -23,10 +23,10 @@ func TestAFrozenCameraIsKnownAfterARestart(t *testing.T) {
 	h.Start()
 	s := h.camera("cam-1", nil)
 	if o := h.judge(s, h.board(h.good(), inspection.FormatPNG)); o.Verdict != inspection.Undetermined || o.Reason != inspection.ReasonRepeatedImage {
-		t.Errorf("the same picture after a restart: got %v %s, want UNDETERMINED %s", o.Verdict, o.Reason, inspection.ReasonRepeatedImage)
+		t.Errorf("the same image after a restart: got %v %s, want UNDETERMINED %s", o.Verdict, o.Reason, inspection.ReasonRepeatedImage)
 	}
 	h.judge(s, h.board(h.bad(), inspection.FormatPNG))
 	if o := h.judge(s, h.board(h.good(), inspection.FormatPNG)); o.Verdict != inspection.Pass {
-		t.Errorf("the picture again, after another one: got %v %s, want PASS", o.Verdict, o.Reason)
+		t.Errorf("the image again, after another one: got %v %s, want PASS", o.Verdict, o.Reason)
 	}
 }

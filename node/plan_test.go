@@ -76,10 +76,10 @@ func TestASecondStartUsesThePlanOfTheFirst(t *testing.T) {
 // A graph whose answers are wrong on this machine, as int8 without VNNI was: another one judges, and that is reported,
 // after a restart too.
 func TestAGraphWithWrongAnswersLeavesTheNodeReady(t *testing.T) {
-	files := shippedFiles(t, "int8 takes pictures for twice as bright")
+	files := shippedFiles(t, "int8 takes images for twice as bright")
 	scale := []byte("byte_scale\x4a\x04\x81\x80\x80\x3b") // the initialiser's name, then its value: 1/255
 	if !bytes.Contains(files["model.int8.onnx"], scale) {
-		t.Fatal("the graph does not say how it scales the bytes of a picture")
+		t.Fatal("the graph does not say how it scales the bytes of an image")
 	}
 	files["model.int8.onnx"] = bytes.Replace(files["model.int8.onnx"], scale, []byte("byte_scale\x4a\x04\x81\x80\x00\x3c"), 1)
 	files["model.yaml"] = bytes.Replace(files["model.yaml"], []byte("batch_sizes: [1, 2]"), []byte("batch_sizes: [1]"), 1)

@@ -58,12 +58,12 @@ func TestImagesThatTheModelWasNotMadeForDoNotPass(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := h.judge(c, withBytes(h.board(0, inspection.FormatPNG), data)).Answer.Judgement
-	if j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference || !strings.Contains(j.Detail, "of the picture differs from its template") {
+	if j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference || !strings.Contains(j.Detail, "of the image differs from its template") {
 		t.Errorf("a white frame: got %v %s, %q", j.Verdict, j.Reason, j.Detail)
 	}
 	h.WriteRecipe("dull.yaml", strings.NewReplacer("name: boards", "name: dull", "folder: templates", "folder: dull").Replace(text))
 	nodetest.Until(t, "the dull recipe is refused", func() error {
-		if said := fmt.Sprint(h.Readiness()); !strings.Contains(said, "is not like the pictures that model pcb-pair is made for") {
+		if said := fmt.Sprint(h.Readiness()); !strings.Contains(said, "is not like the images that model pcb-pair is made for") {
 			return errors.New(said)
 		}
 		return nil

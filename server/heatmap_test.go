@@ -13,7 +13,7 @@ import (
 )
 
 func heatmap() *inspection.Heatmap {
-	return &inspection.Heatmap{PNG: []byte("\x89PNG picture"), Area: inspection.Box{X1: -0.5, Y1: 2, X2: 640, Y2: 480}, Low: -3.25, High: 17}
+	return &inspection.Heatmap{PNG: []byte("\x89PNG image"), Area: inspection.Box{X1: -0.5, Y1: 2, X2: 640, Y2: 480}, Low: -3.25, High: 17}
 }
 
 // A heatmap is fetched as an image, and comes with its masks in the result itself.
@@ -30,8 +30,8 @@ func TestHTTPHeatmap(t *testing.T) {
 	path := "/v1/results/" + string(one.ID)
 	resp, body := d.get(t, path+"/heatmap")
 	h := resp.Header
-	if resp.StatusCode != 200 || body != "\x89PNG picture" || h.Get("Content-Type") != "image/png" {
-		t.Errorf("got %d, %q, %v; want the first heatmap's picture", resp.StatusCode, body, h)
+	if resp.StatusCode != 200 || body != "\x89PNG image" || h.Get("Content-Type") != "image/png" {
+		t.Errorf("got %d, %q, %v; want the first heatmap's image", resp.StatusCode, body, h)
 	}
 	if h.Get("X-Heatmap-Area") != "-0.5 2 640 480" || h.Get("X-Heatmap-Low") != "-3.25" || h.Get("X-Heatmap-High") != "17" {
 		t.Errorf("got %v, want area and range in the headers", h)
@@ -71,9 +71,9 @@ func TestAnswersCarryNoImages(t *testing.T) {
 	c := d.dial(t, "cam")
 	c.frame(1, []byte("x"), nil2)
 	if got := c.answer().Judgement.Heatmap; got.GetHigh() != 17 || got.GetArea().GetX2() != 640 || len(got.GetPng()) != 0 {
-		t.Errorf("got %v, want area and range without a picture", got)
+		t.Errorf("got %v, want area and range without an image", got)
 	}
 	if len(kept.PNG) == 0 {
-		t.Error("the desk's own heatmap lost its picture")
+		t.Error("the desk's own heatmap lost its image")
 	}
 }

@@ -178,7 +178,7 @@ func TestHTTPImage(t *testing.T) {
 	resp, _ = d.get(t, "/v1/results/"+id(3)+"/image")
 	h := resp.Header
 	if h.Get("Content-Type") != "application/octet-stream" || h.Get("X-Image-Width") != "100" || h.Get("X-Image-Height") != "50" || h.Get("X-Image-Stride") != "200" || h.Get("X-Image-Pixel-Format") != "0x01080001" {
-		t.Errorf("raw: got %v, want the picture's dimensions", h)
+		t.Errorf("raw: got %v, want the image's dimensions", h)
 	}
 	if resp, body = d.get(t, "/v1/results/"+id(4)+"/image"); resp.StatusCode != 410 {
 		t.Errorf("given up: got %d %s, want 410", resp.StatusCode, body)

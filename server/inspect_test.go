@@ -80,7 +80,7 @@ func TestInspectWarnsOfTwoClientsUnderOneName(t *testing.T) {
 func TestInspectFrames(t *testing.T) {
 	d := open(t, nil)
 	c := d.dial(t, "cam")
-	image := bytes.Repeat([]byte("picture "), 100_000)
+	image := bytes.Repeat([]byte("image "), 100_000)
 	before := time.Now()
 	c.frame(1, image)
 	a := c.answer()

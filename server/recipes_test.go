@@ -51,7 +51,7 @@ func TestReferencesOverHTTP(t *testing.T) {
 		path := "/v1/recipes/pcb/revisions/" + revision + "/references/a%2Fb"
 		resp, text := d.get(t, path)
 		if h := resp.Header; resp.StatusCode != 200 || text != "picture" || h.Get("Content-Type") != "image/png" || h.Get("Cache-Control") != cached {
-			t.Errorf("revision %s: got %d %q %v, want the picture as PNG, cached %q", revision, resp.StatusCode, text, h, cached)
+			t.Errorf("revision %s: got %d %q %v, want the image as PNG, cached %q", revision, resp.StatusCode, text, h, cached)
 		}
 		if resp, _ := d.get(t, path, "If-None-Match", resp.Header.Get("ETag")); resp.StatusCode != 304 {
 			t.Errorf("revision %s again: got %d, want 304", revision, resp.StatusCode)

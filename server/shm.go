@@ -12,7 +12,8 @@ import (
 	"github.com/assay-vision/assay/proto/shm"
 )
 
-// listenSharedMemory opens the second socket beside listen.socket. A failure only costs speed, so the node still starts.
+// listenSharedMemory opens the second socket beside listen.socket. A failure only costs speed, so the node still
+// starts.
 func (s *Server) listenSharedMemory() {
 	if s.cfg.Socket == "" {
 		return

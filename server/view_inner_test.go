@@ -30,7 +30,7 @@ func TestDecodedImagesAreBounded(t *testing.T) {
 		s := fill()
 		s.evict(c.few, c.most)
 		if len(s) != c.want {
-			t.Errorf("drop(%d, %d) left %d pictures, want %d", c.few, c.most, len(s), c.want)
+			t.Errorf("drop(%d, %d) left %d images, want %d", c.few, c.most, len(s), c.want)
 		}
 		s.evict(0, 0)
 	}

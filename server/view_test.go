@@ -141,9 +141,9 @@ func TestEveryImageCanBeSeen(t *testing.T) {
 			t.Errorf("%s: got %v, colour %v; want 64 x 64 px, %d %d", name, im.Bounds().Size(), im.At(60, 4), c.red, c.green)
 		}
 	}
-	d.images[nobody] = picture{data: []byte("no picture"), info: inspection.ImageInfo{Format: inspection.FormatJPEG}}
+	d.images[nobody] = picture{data: []byte("no image"), info: inspection.ImageInfo{Format: inspection.FormatJPEG}}
 	if resp, body := d.get(t, "/v1/results/"+nobody+"/view"); resp.StatusCode != 422 {
-		t.Errorf("no picture: got %d %s, want 422", resp.StatusCode, body)
+		t.Errorf("no image: got %d %s, want 422", resp.StatusCode, body)
 	}
 }
 
@@ -173,7 +173,7 @@ func TestTheSizeOfAnImageIsReadFromIt(t *testing.T) {
 	c := d.dial(t, "cam")
 	c.frame(1, asPNG(t, field(30, 20)), func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG })
 	c.answer()
-	c.frame(2, []byte("no picture"))
+	c.frame(2, []byte("no image"))
 	c.answer()
 	var got []image.Point
 	for _, job := range d.desk.seen() {

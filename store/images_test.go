@@ -212,7 +212,7 @@ func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 	empty := store.NewQueueForTest(5000)
 	empty.Add(big) // larger than the queue: alone it may pass
 	if got := empty.Waiting(); !equal(got, []uint64{9}) {
-		t.Errorf("an empty queue takes one picture of any size: got %v", got)
+		t.Errorf("an empty queue takes one image of any size: got %v", got)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Model is a network that raw loops run: one with one picture input.
+// Model is a network that raw loops run: one with one image input.
 type Model struct {
 	Name     string
 	manifest models.Manifest

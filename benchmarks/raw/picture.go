@@ -95,7 +95,7 @@ func (m *Model) Expected(frames []inspection.Frame, templates []inspection.Templ
 			err = l.run()
 		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("picture %d: %w", i, err)
+			return nil, nil, fmt.Errorf("image %d: %w", i, err)
 		}
 		outs, err := m.read(l)
 		if err != nil {
@@ -103,7 +103,7 @@ func (m *Model) Expected(frames []inspection.Frame, templates []inspection.Templ
 		}
 		answer, err := m.decoder.Decode(outs, 0, place)
 		if err != nil {
-			return nil, nil, fmt.Errorf("picture %d: %w", i, err)
+			return nil, nil, fmt.Errorf("image %d: %w", i, err)
 		}
 		samples, found = append(samples, append([]byte(nil), l.slab...)), append(found, answer.Best())
 	}

@@ -1,4 +1,4 @@
-// Package formats turns the picture files that vision PCs write into images that a node takes: JPEG and plain PNG as
+// Package formats turns the image files that vision PCs write into images that a node takes: JPEG and plain PNG as
 // they are, all others as raw pixels. A file's bytes tell its format, not its name.
 //
 // It must not know folders, streams or nodes.

@@ -66,11 +66,11 @@ func KindOf(data []byte) Kind {
 	return Unknown
 }
 
-// endings are those of picture files, read or not: a file that is called so is meant to be seen.
+// endings are those of image files, read or not: a file that is called so is meant to be seen.
 var endings = []string{
 	".jpg", ".jpeg", ".jpe", ".jfif", ".png", ".bmp", ".dib", ".tif", ".tiff", ".pgm", ".ppm", ".pnm", ".pbm",
 	".webp", ".gif", ".jp2", ".j2k", ".jpx", ".jls", ".jxl", ".heic", ".heif", ".avif", ".exr", ".psd", ".dng", ".raw", ".hobj", ".ima",
 }
 
-// HasName says whether a file's name is that of a picture.
+// HasName says whether a file's name is that of an image.
 func HasName(name string) bool { return slices.Contains(endings, strings.ToLower(path.Ext(name))) }

@@ -10,7 +10,7 @@ import (
 )
 
 // Levels say which sample values are black and white, so that samples of more than 8 bits become 8: the same for every
-// picture, whatever it shows. The zero value states none.
+// image, whatever it shows. The zero value states none.
 type Levels struct{ Black, White int }
 
 // ParseLevels reads BLACK:WHITE, such as 0:4095 for a camera of 12 bits.

@@ -54,7 +54,7 @@ func flatten(m image.Image, levels Levels) (pixels, error) {
 	return pixels{}, fmt.Errorf("%w: pixels of type %T are not read: %s", inspection.ErrImage, m, remedy)
 }
 
-var errAlpha = fmt.Errorf("%w: the alpha channel hides part of the picture: write it without one", inspection.ErrImage)
+var errAlpha = fmt.Errorf("%w: the alpha channel hides part of the image: write it without one", inspection.ErrImage)
 
 // fromPalette gives grey where all colours that the palette has are grey.
 func fromPalette(m *image.Paletted) (pixels, error) {

@@ -32,7 +32,7 @@ func (r *pnmReader) number() (int, error) {
 	return v, nil
 }
 
-// readPNM reads binary (P5, P6) and plain (P2, P3) files. What follows the picture is another one, and an error.
+// readPNM reads binary (P5, P6) and plain (P2, P3) files. What follows the image is another one, and an error.
 func readPNM(data []byte, o Options) (inspection.Image, error) {
 	samples, plain := 1, false
 	switch data[1] {
@@ -62,7 +62,7 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 		if most < 1 || most > 65535 {
 			return inspection.Image{}, fmt.Errorf("%w: the largest value is %d: 1 to 65535 are possible", inspection.ErrImage, most)
 		}
-		var err error // some writers state the largest value of each picture: it says nothing of white
+		var err error // some writers state the largest value of each image: it says nothing of white
 		if table, err = o.Levels.table(fmt.Sprintf("the largest value is %d, not 255", most)); err != nil {
 			return inspection.Image{}, err
 		}
@@ -90,7 +90,7 @@ func (r *pnmReader) binary(size image.Point, most int, table *[65536]byte) ([]by
 	}
 	in := r.rest[1:] // one blank ends the header
 	if KindOf(in[n*wide:]) == PNM {
-		return nil, fmt.Errorf("%w: the file holds several pictures: write one a file", inspection.ErrImage)
+		return nil, fmt.Errorf("%w: the file holds several images: write one a file", inspection.ErrImage)
 	}
 	if table == nil {
 		return in[:n:n], nil

@@ -49,7 +49,7 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 		if len(data) == 0 {
 			return inspection.Image{}, fmt.Errorf("%w: the file is empty", ErrDamaged)
 		}
-		return inspection.Image{}, fmt.Errorf("%w: the bytes are no picture that can be read (they begin with % X): %s", inspection.ErrImage, data[:min(len(data), 8)], remedy)
+		return inspection.Image{}, fmt.Errorf("%w: the bytes are no image that can be read (they begin with % X): %s", inspection.ErrImage, data[:min(len(data), 8)], remedy)
 	default:
 		return inspection.Image{}, fmt.Errorf("%w: %s is not read: %s", inspection.ErrImage, kind, remedy)
 	}
@@ -118,7 +118,7 @@ func (o Options) check(width, height int) error {
 func Incomplete(data []byte) string {
 	switch KindOf(data) {
 	case JPEG:
-		// Some cameras pad to a block; stuffed bytes keep the mark itself out of the picture's data.
+		// Some cameras pad to a block; stuffed bytes keep the mark itself out of the image's data.
 		if !bytes.HasSuffix(bytes.TrimRight(data, "\x00"), []byte{0xFF, 0xD9}) {
 			return "the JPEG has no end mark (FF D9)"
 		}

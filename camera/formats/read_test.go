@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The pictures of these tests are 5 x 3 px, so that no row is a multiple of what a format pads to.
+// The images of these tests are 5 x 3 px, so that no row is a multiple of what a format pads to.
 var frame = image.Rect(0, 0, 5, 3)
 
 func value(x, y int) byte { return byte(10 + 40*x + 7*y) }
@@ -171,7 +171,7 @@ func TestWhatCannotBeReadSaysWhyAndWhatToDo(t *testing.T) {
 		words   []string
 	}{
 		"nothing":              {nil, true, []string{"empty"}},
-		"text":                 {[]byte("a label"), false, []string{"no picture", "61 20 6C"}},
+		"text":                 {[]byte("a label"), false, []string{"no image", "61 20 6C"}},
 		"WebP":                 {[]byte("RIFF\x10\x00\x00\x00WEBPVP8 "), false, []string{"WebP", "write PNG"}},
 		"TIFF of two pages":    {two, false, []string{"2 pages", "one a file"}},
 		"a fax":                {[]byte("II*\x00\x08\x00\x00\x00\x01\x00\x03\x01\x03\x00\x01\x00\x00\x00\x04\x00\x00\x00\x00\x00\x00\x00"), false, []string{"fax"}},
@@ -209,7 +209,7 @@ func TestNoCutFileIsRead(t *testing.T) {
 		}
 		for n := range len(data) - 1 {
 			if cut, err := Read(data[:n], levels); err == nil && !bytes.Equal(cut.Data.Bytes(), whole.Data.Bytes()) {
-				t.Errorf("%s: %d of %d bytes are read as another picture", name, n, len(data))
+				t.Errorf("%s: %d of %d bytes are read as another image", name, n, len(data))
 			}
 		}
 	}
@@ -245,7 +245,7 @@ func TestHeaderCheckAgreesWithTheNode(t *testing.T) {
 	}
 }
 
-// A picture that is read here stands as one that the node decodes.
+// An image that is read here stands as one that the node decodes.
 func TestOrientationTagsAreFollowed(t *testing.T) {
 	data := encode(t, gray(), asTIFF)
 	order := binary.LittleEndian

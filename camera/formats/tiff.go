@@ -12,7 +12,7 @@ const maxPages = 1 << 16
 
 const compressionTag = 259
 
-// checkTIFF refuses what the decoder would show wrongly without a word, such as the first of several pages.
+// checkTIFF refuses what the decoder would show wrongly silently, such as the first of several pages.
 func checkTIFF(data []byte) error {
 	order := byteOrder(data)
 	if order == nil || len(data) < 8 {

@@ -261,7 +261,7 @@ func (s *stream) next() (*shot, uint64) {
 			continue
 		}
 		if n := len(sh.run.options.Pictures); s.seq > 0 && sh.outcome.Picture == s.picture && n > 1 {
-			sh.outcome.Picture = (s.picture + 1) % n // a camera that sends a picture again is frozen to a node
+			sh.outcome.Picture = (s.picture + 1) % n // a camera that sends an image again is frozen to a node
 		}
 		s.picture = sh.outcome.Picture
 		s.seq++

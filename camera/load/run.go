@@ -23,7 +23,7 @@ type Options struct {
 	Budget time.Duration
 	// Margin is taken off the budget that a frame carries, for the way back.
 	Margin time.Duration
-	// Check reports whether the answer of a model is the right one for a picture. Several goroutines call it. Nil: any
+	// Check reports whether the answer of a model is the right one for an image. Several goroutines call it. Nil: any
 	// is.
 	Check func(picture int, a *assayv1.Answer) bool
 	// Patience is how long to wait for answers after the last frame was due. 0: ten seconds.
@@ -192,7 +192,7 @@ func (c *Client) Closed(ctx context.Context, length time.Duration, o Options) ([
 
 func (c *Client) begin(o Options, until time.Time) (*run, error) {
 	if len(o.Pictures) == 0 {
-		return nil, fmt.Errorf("%w: there is no picture to send", inspection.ErrInvalid)
+		return nil, fmt.Errorf("%w: there is no image to send", inspection.ErrInvalid)
 	}
 	if o.Patience == 0 {
 		o.Patience = 10 * time.Second

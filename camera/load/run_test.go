@@ -54,7 +54,7 @@ func TestLagIsTheGeneratorsOwnAndLatencyCountsFromWhenAFrameWasDue(t *testing.T)
 			}
 		}
 		if out[1].Picture != 1 {
-			t.Errorf("picture %d of 3, want 1: round and round", out[1].Picture)
+			t.Errorf("image %d of 3, want 1: round and round", out[1].Picture)
 		}
 		report := NewReport(out)
 		if report.LagP99 != 3*time.Millisecond || report.Void() == "" {
@@ -132,7 +132,7 @@ func TestNoCameraSendsThePictureBeforeAgain(t *testing.T) {
 	for range 5 {
 		sh, _ := c.streams[1].next()
 		if got := sh.outcome.Picture; got == last || got > 2 {
-			t.Errorf("picture %d after picture %d of 3", got, last)
+			t.Errorf("image %d after image %d of 3", got, last)
 		} else {
 			last = got
 		}

@@ -15,7 +15,7 @@ import (
 type Arrival struct {
 	At      time.Duration // from the start of the run
 	Stream  int           // the stream that must send it; negative: any
-	Picture int           // index into the pictures, taken round and round
+	Picture int           // index into the images, taken round and round
 	Budget  time.Duration // from when it is due to its verdict; 0: as the run says
 }
 
@@ -78,7 +78,7 @@ func Bursts(rate float64, size int, length time.Duration, seed uint64) (Schedule
 	return s, nil
 }
 
-// Cameras returns the frames of length of so many cameras that each take perSecond pictures a second, every camera on a
+// Cameras returns the frames of length of so many cameras that each take perSecond images a second, every camera on a
 // stream of its own. Together: all are triggered at the same time; else each has a phase of its own, drawn from seed.
 func Cameras(cameras int, perSecond float64, together bool, length time.Duration, seed uint64) (Schedule, error) {
 	if cameras < 1 || !(perSecond > 0) || math.IsInf(perSecond, 0) || length <= 0 {

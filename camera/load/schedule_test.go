@@ -54,7 +54,7 @@ func TestBurstsComeTogether(t *testing.T) {
 	}
 	for i := range s {
 		if s[i].At != s[i-i%6].At || s[i].Picture != i {
-			t.Fatalf("frame %d: due at %v with picture %d, its burst at %v", i, s[i].At, s[i].Picture, s[i-i%6].At)
+			t.Fatalf("frame %d: due at %v with image %d, its burst at %v", i, s[i].At, s[i].Picture, s[i-i%6].At)
 		}
 	}
 	if got := len(s); got < 5400 || got > 6600 {

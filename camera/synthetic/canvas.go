@@ -26,7 +26,7 @@ func (c *canvas) fill(s shape, grow int, v byte) {
 	})
 }
 
-// at is the pixel at picture coordinates; outside the border it is ground.
+// at is the pixel at image coordinates; outside the border it is ground.
 func (c *canvas) at(x, y int) byte {
 	x, y = x+c.border, y+c.border
 	if x < 0 || y < 0 || x >= c.width || y >= c.height {
@@ -36,7 +36,7 @@ func (c *canvas) at(x, y int) byte {
 }
 
 // tidy clears copper that is narrower than copper pixels along a row or column, then fills ground that is narrower than
-// ground: an etcher would leave neither, and at the width of the scan's box they would flicker between one picture and
+// ground: an etcher would leave neither, and at the width of the scan's box they would flicker between one image and
 // the next.
 func (c *canvas) tidy(copper, ground int) {
 	for range 2 {

@@ -18,19 +18,19 @@ func Classes() []string { return []string{Open, Short, Mousebite, Spur, Copper, 
 // Defect is one planted defect.
 type Defect struct {
 	Class string
-	// Box holds every changed pixel with about boxMargin pixels around them, in pixels of the tested picture, cut at
-	// its edges. Boxes of one picture do not overlap.
+	// Box holds every changed pixel with about boxMargin pixels around them, in pixels of the tested image, cut at
+	// its edges. Boxes of one image do not overlap.
 	Box image.Rectangle
 }
 
 const (
 	boxMargin  = 10 // as annotators of real boards leave it
 	minChanged = 36 // pixels in the master; the scan's rounding may take some of them
-	edgeRoom   = 4  // pixels between a change and the picture's edge
+	edgeRoom   = 4  // pixels between a change and the image's edge
 	tries      = 400
 )
 
-// board is one tested picture in the making: the master that gets the defects.
+// board is one tested image in the making: the master that gets the defects.
 type board struct {
 	random
 	layout  *layout

@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// JPEG encodes the tested picture as a grey JPEG; quality is 1 to 100, and 95 keeps edges as clean as those of real
+// JPEG encodes the tested image as a grey JPEG; quality is 1 to 100, and 95 keeps edges as clean as those of real
 // line-scan data.
 func (p Pair) JPEG(quality int) ([]byte, error) {
 	if quality < 1 || quality > 100 {
@@ -18,17 +18,17 @@ func (p Pair) JPEG(quality int) ([]byte, error) {
 	}
 	var out bytes.Buffer
 	if err := jpeg.Encode(&out, p.Test, &jpeg.Options{Quality: quality}); err != nil {
-		return nil, fmt.Errorf("encode the tested picture as JPEG: %w", err)
+		return nil, fmt.Errorf("encode the tested image as JPEG: %w", err)
 	}
 	return out.Bytes(), nil
 }
 
-// PNG encodes one of this package's pictures without loss: one bit a pixel where there is no grey in it, else eight.
+// PNG encodes one of this package's images without loss: one bit a pixel where there is no grey in it, else eight.
 func PNG(picture *image.Gray) ([]byte, error) {
 	var out bytes.Buffer
 	if slices.ContainsFunc(picture.Pix, func(v byte) bool { return v != 0 && v != 255 }) {
 		if err := png.Encode(&out, picture); err != nil {
-			return nil, fmt.Errorf("encode a picture as PNG: %w", err)
+			return nil, fmt.Errorf("encode an image as PNG: %w", err)
 		}
 		return out.Bytes(), nil
 	}
@@ -41,7 +41,7 @@ func PNG(picture *image.Gray) ([]byte, error) {
 		}
 	}
 	if err := png.Encode(&out, bits); err != nil {
-		return nil, fmt.Errorf("encode a picture as PNG: %w", err)
+		return nil, fmt.Errorf("encode an image as PNG: %w", err)
 	}
 	return out.Bytes(), nil
 }

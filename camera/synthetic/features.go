@@ -30,7 +30,7 @@ func (l *layout) compose() {
 			l.pours = append(l.pours, chamfered(a, w, h, l.px(0, 60)))
 		}
 	case 2:
-		edge := l.px(-20, 60) // negative: the pour runs out of the picture
+		edge := l.px(-20, 60) // negative: the pour runs out of the image
 		w, h := l.width*unit/2, l.height*unit/2
 		l.pours = append(l.pours, chamfered(point{w, h}, w-edge, h-edge, l.px(0, 100)))
 	}
@@ -167,7 +167,7 @@ func (l *layout) padRow() {
 	}
 }
 
-// bus is a bundle of parallel traces that turns together; its ends leave the picture or stop in pads.
+// bus is a bundle of parallel traces that turns together; its ends leave the image or stop in pads.
 func (l *layout) bus() {
 	n, w := l.between(2, 8), l.traceWidth()
 	radius := w / 2
@@ -212,7 +212,7 @@ func (l *layout) bus() {
 	}
 }
 
-// fromEdge is a start just outside the picture and a direction into it.
+// fromEdge is a start just outside the image and a direction into it.
 func (l *layout) fromEdge(out int) (point, int) {
 	p, d := l.place(), min(out, 30*unit)
 	switch l.below(4) {

@@ -40,7 +40,7 @@ func newLayout(seed uint64, width, height int) *layout {
 	return l
 }
 
-// margin is how many cells of keep-out there are around the picture, so that what leaves it is still kept apart near
+// margin is how many cells of keep-out there are around the image, so that what leaves it is still kept apart near
 // the edge.
 const margin = 20
 
@@ -86,13 +86,13 @@ func (l *layout) traceWidth() int { return l.between(l.traceMin, l.traceMax) }
 
 func (l *layout) padRadius() int { return l.between(l.padMin, l.padMax) }
 
-// place is a random point of the picture.
+// place is a random point of the image.
 func (l *layout) place() point { return l.placeBy(l.random) }
 
 // placeBy draws the point from another generator: a board's choices must not touch those of its layout.
 func (l *layout) placeBy(r random) point { return point{r.px(0, l.width), r.px(0, l.height)} }
 
-// inside says whether a point is in the picture, with room to spare.
+// inside says whether a point is in the image, with room to spare.
 func (l *layout) inside(p point, room int) bool {
 	return p.x >= room && p.y >= room && p.x < l.width*unit-room && p.y < l.height*unit-room
 }

@@ -21,7 +21,7 @@ const (
 	scratchGrey = 165
 )
 
-// mark draws the Spec's marks into a scanned picture, clear of the boxes of its defects.
+// mark draws the Spec's marks into a scanned image, clear of the boxes of its defects.
 func mark(picture *image.Gray, defects []Defect, s Spec) []Mark {
 	r := newRandom(s.Seed, streamMarks)
 	if s.Marks == 0 || !s.exactMarks && r.chance(50) {
@@ -94,7 +94,7 @@ func (m Mark) fits(picture *image.Gray, stroke []shape, taken []image.Rectangle)
 	return box, copper > ground
 }
 
-// draw lays the mark over the picture. Its grey is uneven, as neither dust nor a scratch is flat.
+// draw lays the mark over the image. Its grey is uneven, as neither dust nor a scratch is flat.
 func (m Mark) draw(picture *image.Gray, stroke []shape, seed uint64) {
 	m.pixels(picture, stroke, 0, func(x, y int, p *uint8) {
 		uneven := int(mix(seed, x/2, y/2)>>58) - 32 // -32 to 31

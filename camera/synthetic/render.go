@@ -12,11 +12,11 @@ type Spec struct {
 	Product uint64
 	// Seed is the seed of this board: its defects, its shift, its edges.
 	Seed uint64
-	// Width and Height are the picture's size in pixels, 64 to 32768.
+	// Width and Height are the image's size in pixels, 64 to 32768.
 	Width, Height int
 	// Defects is how many defects the board has, at most 1000: 0 draws a good board, -1 lets the seed choose 3 to 12.
 	Defects int
-	// AlignPx is the largest shift, in pixels to either side and in either direction, of the tested picture against the
+	// AlignPx is the largest shift, in pixels to either side and in either direction, of the tested image against the
 	// template; 0 to 16. Fractions of a pixel count. 0 means perfectly aligned.
 	AlignPx float64
 	// EdgeNoise is how far edges wander at most, in pixels, 0 to 1; they also fray, from pixel to pixel, by a quarter
@@ -63,12 +63,12 @@ func (s Spec) Validate() error {
 	return nil
 }
 
-// Pair is a tested picture, its template and the truth about them. The caller owns the pictures.
+// Pair is a tested image, its template and the truth about them. The caller owns the images.
 type Pair struct {
 	Test, Template *image.Gray // 0 copper, 255 ground, grey where a mark is
 	Defects        []Defect    // in the order in which they were planted
 	Marks          []Mark      // harmless
-	// ShiftX and ShiftY say how far, in pixels, the tested picture lies right of and below its template, in sixteenths.
+	// ShiftX and ShiftY say how far, in pixels, the tested image lies right of and below its template, in sixteenths.
 	ShiftX, ShiftY float64
 }
 
@@ -141,7 +141,7 @@ func (b *board) populate(want int) ([]string, error) {
 		}
 	}
 	if len(classes) < want && !(chosen && len(classes) >= 3) {
-		return nil, fmt.Errorf("synthetic: Defects is %d, but this layout has room for %d; ask for fewer, use a larger picture or another Product", want, len(classes))
+		return nil, fmt.Errorf("synthetic: Defects is %d, but this layout has room for %d; ask for fewer, use a larger image or another Product", want, len(classes))
 	}
 	return classes, nil
 }

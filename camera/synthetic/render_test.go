@@ -31,7 +31,7 @@ func digest(p Pair) string {
 }
 
 // The digests hold on every machine; if one changes on purpose, golden answers elsewhere that were computed from these
-// pictures change too.
+// images change too.
 func TestSameSpecGivesSameBytes(t *testing.T) {
 	wide := Default()
 	wide.Width, wide.Height, wide.Product, wide.Seed, wide.Defects = 1001, 333, 9, 9, 7
@@ -77,7 +77,7 @@ func TestBoardsOfOneProductShareTheirTemplate(t *testing.T) {
 		}
 	}
 	if bytes.Equal(one.Test.Pix, two.Test.Pix) {
-		t.Error("two boards with different seeds are the same picture")
+		t.Error("two boards with different seeds are the same image")
 	}
 	s.Product = 6
 	if other := render(t, s); bytes.Equal(other.Template.Pix, one.Template.Pix) {
@@ -85,7 +85,7 @@ func TestBoardsOfOneProductShareTheirTemplate(t *testing.T) {
 	}
 }
 
-// Away from the boxes and from edges, the tested picture is the shifted template; each box holds a visible difference.
+// Away from the boxes and from edges, the tested image is the shifted template; each box holds a visible difference.
 func TestDifferencesLieInBoxes(t *testing.T) {
 	for seed := range uint64(16) {
 		s := Default()
@@ -197,7 +197,7 @@ func TestLargePicture(t *testing.T) {
 	if got, want := p.Test.Rect, image.Rect(0, 0, 2600, 1500); got != want {
 		t.Fatalf("size: got %v, want %v", got, want)
 	}
-	// Copper in every 640x500 part: the layout fills the whole picture.
+	// Copper in every 640x500 part: the layout fills the whole image.
 	for y := 0; y < 1500; y += 500 {
 		for x := 0; x < 2600; x += 650 {
 			n := 0
@@ -231,7 +231,7 @@ func TestBadSpecs(t *testing.T) {
 			s := Default()
 			c.change(&s)
 			if p, err := Render(s); err == nil || !strings.Contains(err.Error(), c.field) || p.Test != nil {
-				t.Errorf("Render: got error %v, want one that names %s, and no picture", err, c.field)
+				t.Errorf("Render: got error %v, want one that names %s, and no image", err, c.field)
 			}
 		})
 	}

@@ -14,15 +14,15 @@ const (
 	perPx   = boxFull / boxSide               // what one pixel of a straight edge changes
 )
 
-// scanner turns the master into a picture: box filter, shift by sixteenths of a pixel, noisy threshold.
+// scanner turns the master into an image: box filter, shift by sixteenths of a pixel, noisy threshold.
 type scanner struct {
-	width, height  int // of the picture
-	shiftX, shiftY int // in sixteenths: the picture shows master(x-shift)
+	width, height  int // of the image
+	shiftX, shiftY int // in sixteenths: the image shows master(x-shift)
 	noise          int // how far edges wander at most, in units of threshold; 0 gives clean edges
 	seed           uint64
 }
 
-// scan is linear in the area and keeps only one row of sums beside the picture.
+// scan is linear in the area and keeps only one row of sums beside the image.
 func (s scanner) scan(c *canvas) *image.Gray {
 	out := image.NewGray(image.Rect(0, 0, s.width, s.height))
 	ix, fx := floorDiv(s.shiftX, unit), s.shiftX-floorDiv(s.shiftX, unit)*unit

@@ -5,7 +5,7 @@ import "math"
 // unit is one pixel in the fixed-point units of all geometry.
 const unit = 16
 
-// point is a place in sixteenths of a pixel; (0,0) is the upper left corner of the picture.
+// point is a place in sixteenths of a pixel; (0,0) is the upper left corner of the image.
 type point struct{ x, y int }
 
 func (p point) add(q point) point { return point{p.x + q.x, p.y + q.y} }

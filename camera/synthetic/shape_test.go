@@ -84,7 +84,7 @@ func TestOffsetKeepsDistance(t *testing.T) {
 	}
 }
 
-// A shift by whole pixels moves the picture; half a pixel on a straight edge lies between.
+// A shift by whole pixels moves the image; half a pixel on a straight edge lies between.
 func TestScanShifts(t *testing.T) {
 	c := newCanvas(64, 64, 10)
 	c.fill(rectangle(point{32 * unit, 32 * unit}, 10*unit, 8*unit, 0), 0, 1)

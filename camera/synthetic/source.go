@@ -54,7 +54,7 @@ type Source struct {
 	closed bool
 
 	mu    sync.Mutex
-	truth map[string]Pair // by serial, without pictures
+	truth map[string]Pair // by serial, without images
 }
 
 // NewSource checks the configuration. Boards are drawn one by one, in Next.

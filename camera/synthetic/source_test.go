@@ -76,7 +76,7 @@ func farthest(t *testing.T, im inspection.Image, want *image.Gray) int {
 		t.Fatal(err)
 	}
 	if got.Bounds() != want.Bounds() || im.Width != want.Rect.Dx() || im.Height != want.Rect.Dy() {
-		t.Fatalf("the picture is %v, the frame says %d x %d, the board is %v", got.Bounds(), im.Width, im.Height, want.Bounds())
+		t.Fatalf("the image is %v, the frame says %d x %d, the board is %v", got.Bounds(), im.Width, im.Height, want.Bounds())
 	}
 	worst := 0
 	for y := range want.Rect.Dy() {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// areaMap is the connected areas of a whole picture, found by a flood fill of its own.
+// areaMap is the connected areas of a whole image, found by a flood fill of its own.
 type areaMap struct {
 	picture        *image.Gray
 	labels         []int
@@ -83,7 +83,7 @@ func (m areaMap) islands(value byte, box image.Rectangle) int {
 }
 
 // Each class does to the conductors what its name says: counted over the whole board where edges are clean, and around
-// the box where they are ragged (at the picture's border, raggedness alone cuts and joins slivers).
+// the box where they are ragged (at the image's border, raggedness alone cuts and joins slivers).
 func TestDefectsDoWhatTheirClassSays(t *testing.T) {
 	if testing.Short() {
 		t.Skip("renders 90 boards")

@@ -7,7 +7,7 @@ import (
 
 // window is a cut-out of the master around one possible defect, where its effect on the copper is tried out.
 type window struct {
-	area   image.Rectangle // in picture coordinates
+	area   image.Rectangle // in image coordinates
 	copper []byte          // 1 copper, 0 ground
 }
 
@@ -34,7 +34,7 @@ func (w window) draw(v byte, grow int, shapes []shape) window {
 	return out
 }
 
-// changed counts the pixels that differ between two cut-outs of one area, and bounds them in picture coordinates.
+// changed counts the pixels that differ between two cut-outs of one area, and bounds them in image coordinates.
 func (w window) changed(other window) (count int, bounds image.Rectangle) {
 	for i, v := range w.copper {
 		if v != other.copper[i] {

@@ -117,7 +117,7 @@ func (r *Router) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 }
 
 // mustStayLocal reports whether a frame is judged locally in any case. An engine knows a frozen camera only by the
-// pictures that it saw; and a frame that ended without an answer before may be one that kills nodes.
+// images that it saw; and a frame that ended without an answer before may be one that kills nodes.
 func mustStayLocal(job inspection.Job) bool {
 	return job.Recipe == nil || job.Recipe.Image.RefuseRepeated || job.Frame.Attempt > 1
 }
@@ -238,7 +238,7 @@ func (r *Router) probe(p *peerState, q *quote, job inspection.Job, now time.Time
 	})
 }
 
-// inflate makes the forecast of a frame of that of one without a picture, in the proportion that both have here.
+// inflate makes the forecast of a frame of that of one without an image, in the proportion that both have here.
 func inflate(f, whole, bare inspection.Forecast) inspection.Forecast {
 	if whole.Known() && bare.Known() && bare.Each > 0 {
 		f.Takes = time.Duration(float64(f.Takes) * float64(whole.Takes) / float64(bare.Takes))

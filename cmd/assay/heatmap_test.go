@@ -16,7 +16,7 @@ func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	with := func(png string) *assayv1.Judgement {
 		return &assayv1.Judgement{Heatmap: &assayv1.Heatmap{Png: []byte(png), Area: &assayv1.Box{X2: 640, Y2: 480}, Low: -3.25, High: 17}}
 	}
-	r := &assayv1.Result{Id: "r-1", Judgements: []*assayv1.Judgement{{}, with("the picture"), with("another")}}
+	r := &assayv1.Result{Id: "r-1", Judgements: []*assayv1.Judgement{{}, with("the image"), with("another")}}
 	var out bytes.Buffer
 	a := &app{cli.App{Out: &out}}
 	if err := a.describeResult(r); err != nil {
@@ -28,8 +28,8 @@ func TestAHeatmapIsShownAndWritten(t *testing.T) {
 	if err := writeHeatmap(r, file); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := os.ReadFile(file); err != nil || string(got) != "the picture" {
-		t.Errorf("the file holds %q, %v; want the first heatmap's picture", got, err)
+	if got, err := os.ReadFile(file); err != nil || string(got) != "the image" {
+		t.Errorf("the file holds %q, %v; want the first heatmap's image", got, err)
 	}
 	r.Judgements = r.Judgements[:1]
 	if err := writeHeatmap(r, file+"2"); err == nil {

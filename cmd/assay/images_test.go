@@ -88,10 +88,10 @@ func TestStreamOfAFolderLeavesNothingOut(t *testing.T) {
 	putFile(t, filepath.Join(dir, "notes.txt"), []byte("of a person"))
 	out, errs, status = assay(t, []string{"COLUMNS=80"}, append(flags, dir)...)
 	if status != 3 {
-		t.Errorf("with pictures that cannot be read: exit status %d, want 3", status)
+		t.Errorf("with images that cannot be read: exit status %d, want 3", status)
 	}
 	contains(t, out, "7 frames", "Not judged by the model, 2: IMAGE: JPEG", "WebP is not read: ", "Not judged by the model, 2: SOURCE_GAP", "(D-0.webp, D-1.webp)")
-	contains(t, errs, "not sent (not a picture): notes.txt")
+	contains(t, errs, "not sent (not an image): notes.txt")
 	if row, _, _ := strings.Cut(out[strings.Index(out, "D-0"):], "\n"); !strings.Contains(row, "WebP is not read") {
 		t.Errorf("a row of 80 characters does not reach the reason: %q", row)
 	}

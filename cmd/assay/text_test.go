@@ -73,7 +73,7 @@ func TestARowSaysWhyAFrameWasNotJudged(t *testing.T) {
 	}{
 		{true, nil, "", "", "-"},
 		{true, []string{"open", "open", "short"}, "DEFECT", "", "2 open, 1 short"},
-		{false, []string{"open"}, "DEFECT", "the picture before again", "DEFECT: the picture before again: 1 open"},
+		{false, []string{"open"}, "DEFECT", "the image before again", "DEFECT: the image before again: 1 open"},
 		{true, []string{"open", "open"}, "COUNT", "2 open, 1 may be", "COUNT: 2 open, 1 may be: 2 open"},
 		{false, nil, "REFERENCE", "no template\n\"x\"", `REFERENCE: no template "x"`},
 		{false, nil, "DEADLINE", "", "DEADLINE"},

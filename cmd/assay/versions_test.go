@@ -33,7 +33,7 @@ func TestAVersionsLifeByCommands(t *testing.T) {
 		t.Errorf("the manifest has this golden set:\n%s", text)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "golden", "*")); err != nil || len(left) != 2 {
-		t.Errorf("golden/ holds %q, want the one picture and its template", left)
+		t.Errorf("golden/ holds %q, want the one image and its template", left)
 	}
 	n := node(t)
 	for _, step := range []struct {

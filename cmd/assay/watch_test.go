@@ -107,7 +107,7 @@ func TestStreamWatchesAFolder(t *testing.T) {
 	n := node(t)
 	dir := boardFolder(t, 1)
 	w := watch(t, n, dir)
-	w.until("the picture was moved", func() bool {
+	w.until("the image was moved", func() bool {
 		_, err := os.Stat(filepath.Join(dir, camera.ProcessedDir, "B-0.jpg"))
 		return err == nil
 	})
@@ -138,7 +138,7 @@ func TestInterruptedWatchRecordsNoPartTwice(t *testing.T) {
 			most = 0
 		}
 		w := watch(t, n, dir)
-		w.until("pictures were recorded", func() bool { return waitingIn(t, dir) <= most })
+		w.until("images were recorded", func() bool { return waitingIn(t, dir) <= most })
 		// 3: most parts are of other products than the reference, and a rule may decide on them.
 		if status := w.interrupt(); status != 0 && status != 3 || strings.Contains(w.out.String(), "NOT RECORDED") {
 			t.Errorf("after an interrupt: exit status %d, want 0 or 3 and all recorded\n%s%s", status, w.out.String(), w.errs.String())

@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// anomaly reads how unlike normal pictures one is: a score for the whole, a map that says where, or both, as anomalib
+// anomaly reads how unlike normal images one is: a score for the whole, a map that says where, or both, as anomalib
 // exports them.
 type anomaly struct {
 	mapped
@@ -99,8 +99,8 @@ func (t *tensor) checkBits() error {
 	return nil
 }
 
-// answer finds the regions of a map or mask. The strongest gets the picture's score and none a higher one; where there
-// is none, the picture as a whole gets it.
+// answer finds the regions of a map or mask. The strongest gets the image's score and none a higher one; where there
+// is none, the image as a whole gets it.
 func (d *anomaly) answer(s *scratch, in answers) (Answer, error) {
 	value := []float32(nil)
 	if in.places != nil {
@@ -165,7 +165,7 @@ func (d *anomaly) whole(picture float64, p inspection.Placement) []inspection.Ca
 	return []inspection.Candidate{{Class: d.labels[0], Score: decimal(picture), Box: wholeFrame(p)}}
 }
 
-// pictureScore is the graph's score of the whole picture, or the highest of its map where that shows the frame.
+// pictureScore is the graph's score of the whole image, or the highest of its map where that shows the frame.
 func (d *anomaly) pictureScore(in answers, s *scratch) (float64, error) {
 	t, at := in.score, 0
 	if t == nil {

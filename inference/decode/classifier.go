@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// classifier reads one score for each class of the whole picture.
+// classifier reads one score for each class of the whole image.
 type classifier struct{ base }
 
 var _ Decoder = (*classifier)(nil)

@@ -33,7 +33,7 @@ type Decoder interface {
 // Answer is what a model says of one sample, in pixels of the frame.
 type Answer struct {
 	Candidates []inspection.Candidate // by falling score
-	Parts      []Part                 // nothing by themselves; where the picture is a tile, parts of something larger
+	Parts      []Part                 // nothing by themselves; where the image is a tile, parts of something larger
 	// by candidate: nms.class_agnostic keeps it for the recipe alone, behind a surer one of another class; may be nil
 	Second []bool
 	// the score up to which the model may have seen more than it has rows for; 0: there was room left
@@ -52,7 +52,7 @@ func (a Answer) Best() []inspection.Candidate {
 	return out
 }
 
-// Part is a region below output.min_region that ends at the picture's border. If the picture is a tile, the region may
+// Part is a region below output.min_region that ends at the image's border. If the image is a tile, the region may
 // go on behind it and be large enough as a whole.
 type Part struct {
 	inspection.Candidate

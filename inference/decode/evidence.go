@@ -39,7 +39,7 @@ type scratch struct {
 	bits           []bool
 }
 
-// scratch returns memory for a map of w x h cells of a picture that lies in the input as p says. The error wraps
+// scratch returns memory for a map of w x h cells of an image that lies in the input as p says. The error wraps
 // inspection.ErrInvalid: no cell shows the frame.
 func (d *mapped) scratch(w, h int, p inspection.Placement) (*scratch, error) {
 	if err := checkPlacement(p); err != nil {
@@ -176,7 +176,7 @@ func (d *mapped) outline(s *scratch, regions []region, seen []scored) []inspecti
 	return out
 }
 
-// wholeFrame is the box of a finding on the whole picture.
+// wholeFrame is the box of a finding on the whole image.
 func wholeFrame(p inspection.Placement) inspection.Box {
 	return inspection.Box{X2: float64(p.Width), Y2: float64(p.Height)}
 }

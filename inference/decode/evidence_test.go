@@ -358,7 +358,7 @@ var evidenceLayouts = []struct {
 	{"anomaly", "{decoder: anomaly, tensors: {map: m}}", []string{"a"}},
 }
 
-// TestEvidenceLiesInTheFrame: boxes and masks lie in the frame and fit each other, a word on the whole picture has the
+// TestEvidenceLiesInTheFrame: boxes and masks lie in the frame and fit each other, a word on the whole image has the
 // whole frame, scores fall, and no two regions of an answer share a pixel where the frame is finer than the map.
 func TestEvidenceLiesInTheFrame(t *testing.T) {
 	for _, layout := range evidenceLayouts {

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxFound bounds what one sample may show above the score floor. No picture of a line holds as much: the model is
+// maxFound bounds what one sample may show above the score floor. No image of a line holds as much: the model is
 // broken or its floor too low, and to keep only the best would be to drop evidence unseen.
 const maxFound = 10000
 

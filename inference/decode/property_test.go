@@ -383,7 +383,7 @@ func BenchmarkYOLOX8400x80(b *testing.B) {
 	if o.Shape[1] != 8400 {
 		b.Fatalf("got %d anchors, want 8400", o.Shape[1])
 	}
-	for i := 0; i < 2000; i++ { // 2000 cells see something in every fourth of them, as a crowded picture does
+	for i := 0; i < 2000; i++ { // 2000 cells see something in every fourth of them, as a crowded image does
 		o.Data[i*4*85+4], o.Data[i*4*85+5+i%80] = 0.9, float32(i%97)/100
 	}
 	b.ReportAllocs()

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// segmentation reads which class each place of the picture is of. Regions of one class that hang together are
+// segmentation reads which class each place of the image is of. Regions of one class that hang together are
 // candidates.
 type segmentation struct {
 	mapped

@@ -16,14 +16,14 @@ const coarseSide = 128
 // finePixels is about how many pixels one comparison of the fine search looks at.
 const finePixels = 200_000
 
-// coarse returns the size of the small picture and how many px of the full one lie in one of its.
+// coarse returns the size of the small image and how many px of the full one lie in one of its.
 func coarse(w, h int) (size image.Point, factor float64) {
 	factor = max(float64(max(w, h))/coarseSide, 1)
 	shrink := func(n int) int { return max(int(math.Round(float64(n)/factor)), 2) }
 	return image.Pt(shrink(w), shrink(h)), factor
 }
 
-// shrink writes the small float form of a grey picture into dst.
+// shrink writes the small float form of a grey image into dst.
 func (w *Worker) shrink(gray *Picture, dst *gocv.Mat) error {
 	size, _ := coarse(gray.w, gray.h)
 	if err := w.small.resize(gray, size.X, size.Y, gocv.InterpolationArea); err != nil {
@@ -39,7 +39,7 @@ func (w *Worker) shrink(gray *Picture, dst *gocv.Mat) error {
 
 // Align measures the shift of p against t, to about half a px. Two guesses, by phase correlation and no shift at all,
 // are each walked downhill in squared difference, one px at a time; the better end wins, refined by a parabola. ok is
-// false where there is nothing to measure: a picture without any contrast. t must have been made to align. An error
+// false where there is nothing to measure: an image without any contrast. t must have been made to align. An error
 // wraps inspection.ErrImage when the sizes differ.
 func (w *Worker) Align(t *Template, p *Picture) (s Shift, ok bool, err error) {
 	if err := t.sameSize(p); err != nil {
@@ -47,7 +47,7 @@ func (w *Worker) Align(t *Template, p *Picture) (s Shift, ok bool, err error) {
 	}
 	gray, err := w.grayOf(p)
 	if err != nil {
-		return Shift{}, false, fmt.Errorf("align picture: %w", err)
+		return Shift{}, false, fmt.Errorf("align image: %w", err)
 	}
 	reference := &t.full
 	if reference.c == 3 {
@@ -58,7 +58,7 @@ func (w *Worker) Align(t *Template, p *Picture) (s Shift, ok bool, err error) {
 	}
 	guess, err := w.correlate(t, gray)
 	if err != nil {
-		return Shift{}, false, fmt.Errorf("align picture: %w", err)
+		return Shift{}, false, fmt.Errorf("align image: %w", err)
 	}
 	f := finder{frame: gray, reference: reference, step: max(gray.w*gray.h/finePixels, 1), seen: map[image.Point]float64{}}
 	best := f.descend(guess)

@@ -201,7 +201,7 @@ func TestAlignOfNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s, ok, err := w.Align(tpl, p); ok || err != nil {
-		t.Errorf("a black picture: got shift %+v, ok %v, %v; want not measured", s, ok, err)
+		t.Errorf("a black image: got shift %+v, ok %v, %v; want not measured", s, ok, err)
 	}
 	if err := w.Decode(pngImage(encodePNG(t, scene(200, 201))), Gray, p); err != nil {
 		t.Fatal(err)

@@ -78,7 +78,7 @@ func BenchmarkRaw(b *testing.B) {
 	}
 }
 
-// BenchmarkMeasure: the facts of pictures of several sizes.
+// BenchmarkMeasure: the facts of images of several sizes.
 func BenchmarkMeasure(b *testing.B) {
 	w, p := newTestWorker(b), newTestPicture(b)
 	for _, c := range []struct {
@@ -102,7 +102,7 @@ func BenchmarkMeasure(b *testing.B) {
 	}
 }
 
-// BenchmarkFill: one picture that has the input's size, and one that is letterboxed.
+// BenchmarkFill: one image that has the input's size, and one that is letterboxed.
 func BenchmarkFill(b *testing.B) {
 	w, p := newTestWorker(b), newTestPicture(b)
 	for _, c := range []struct {
@@ -174,7 +174,7 @@ func BenchmarkJPEG(b *testing.B) {
 	}
 }
 
-// photo is a picture with shades, edges and a little noise, as cameras take them.
+// photo is an image with shades, edges and a little noise, as cameras take them.
 func photo(w, h int) image.Image {
 	rng := rand.New(rand.NewPCG(1, 1))
 	im := image.NewRGBA(image.Rect(0, 0, w, h))

@@ -42,7 +42,7 @@ func newTestPicture(t testing.TB) *Picture {
 	return p
 }
 
-// scene is a grey test picture with edges and shades at every place.
+// scene is a grey test image with edges and shades at every place.
 func scene(w, h int) *image.Gray {
 	im := image.NewGray(image.Rect(0, 0, w, h))
 	for y := range h {
@@ -338,7 +338,7 @@ func TestDecodeRefuses(t *testing.T) {
 			t.Errorf("%s: got error %v, want one that is %v", c.name, err, c.want)
 		}
 		if len(p.Bytes()) != 0 {
-			t.Errorf("%s: a refused picture left %d bytes of pixels", c.name, len(p.Bytes()))
+			t.Errorf("%s: a refused image left %d bytes of pixels", c.name, len(p.Bytes()))
 		}
 		if grown := residentBytes(t) - before; grown > 64<<20 {
 			t.Errorf("%s: refusing took %d MiB of memory", c.name, grown>>20)
@@ -364,7 +364,7 @@ func TestDecodeHoldsToItsLimits(t *testing.T) {
 	}
 }
 
-// samples are the pictures that the damage tests work on: synthetic ones, and a real pair where the data are.
+// samples are the images that the damage tests work on: synthetic ones, and a real pair where the data are.
 func samples(t *testing.T) map[string]inspection.Image {
 	out := map[string]inspection.Image{
 		"grey.jpg":        jpegImage(encodeJPEG(t, scene(320, 240), 85)),
@@ -382,7 +382,7 @@ func samples(t *testing.T) map[string]inspection.Image {
 	for _, f := range []string{"PCBData/group00041/00041/00041000_test.jpg", "PCBData/group00041/00041/00041000_temp.png"} {
 		data, err := os.ReadFile(filepath.Join(dir, "deeppcb", f))
 		if err != nil {
-			t.Logf("no real pictures: %v (set INSPECTION_DATA); going on with synthetic ones", err)
+			t.Logf("no real images: %v (set INSPECTION_DATA); going on with synthetic ones", err)
 			break
 		}
 		if filepath.Ext(f) == ".jpg" {
@@ -425,7 +425,7 @@ func TestDecodeAcceptsBytesAfterTheEnd(t *testing.T) {
 	}
 }
 
-// A file that lost its last scans and was closed by an end marker is a blurred picture to the decoder: small defects
+// A file that lost its last scans and was closed by an end marker is a blurred image to the decoder: small defects
 // are gone.
 func TestDecodeRefusesAProgressiveJPEGWithoutItsLastScans(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
@@ -493,7 +493,7 @@ func TestCheckScans(t *testing.T) {
 	}
 }
 
-// A flipped bit gives an error or a picture of the right size, and never a pixel of the picture before: two decodes
+// A flipped bit gives an error or an image of the right size, and never a pixel of the image before: two decodes
 // into memory marked differently must agree.
 func TestDecodeOfFlippedBitsLeaksNothing(t *testing.T) {
 	if testing.Short() {
@@ -510,7 +510,7 @@ func TestDecodeOfFlippedBitsLeaksNothing(t *testing.T) {
 			first := decodeOver(t, w, im, p, 0x00)
 			second := decodeOver(t, w, im, q, 0xA5)
 			if (first == nil) != (second == nil) || !bytes.Equal(p.Bytes(), q.Bytes()) {
-				t.Fatalf("%s, bit %d: the picture depends on what lay in memory (%v, %v)", name, bit, first, second)
+				t.Fatalf("%s, bit %d: the image depends on what lay in memory (%v, %v)", name, bit, first, second)
 			}
 			if first != nil {
 				refused++
@@ -542,7 +542,7 @@ func decodeOver(t *testing.T, w *Worker, im inspection.Image, p *Picture, mark b
 	return err
 }
 
-// What a worker decoded before must not matter: neither for a good picture, nor for one that lost its tables.
+// What a worker decoded before must not matter: neither for a good image, nor for one that lost its tables.
 func TestDecodeRemembersNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("decodes thousands of damaged images")
@@ -583,7 +583,7 @@ func TestFingerprintTellsPicturesApart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f.Of(p) != f.Of(q) {
-		t.Error("the same picture has two fingerprints")
+		t.Error("the same image has two fingerprints")
 	}
 	q.buf[17] ^= 1
 	if f.Of(p) == f.Of(q) {

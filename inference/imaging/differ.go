@@ -5,7 +5,7 @@ package imaging
 import "math"
 
 // leastContrast is the least contrast, in grey values, by which a difference is measured: on an even surface the lamp's
-// drift and noise are no other picture.
+// drift and noise are no other image.
 const leastContrast = 64
 
 // Contrast returns how many grey values lie between the dark and the bright parts of the template: the means of the two
@@ -22,7 +22,7 @@ const (
 	flatVariance = 0.005
 )
 
-// Compare measures how well p matches the template moved by shift. Of large pictures some rows are looked at. An error
+// Compare measures how well p matches the template moved by shift. Of large images some rows are looked at. An error
 // wraps inspection.ErrImage when the sizes differ.
 func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 	if err := t.sameSize(p); err != nil {
@@ -48,10 +48,10 @@ func (w *Worker) Compare(t *Template, p *Picture, shift Shift) (Match, error) {
 	return m, nil
 }
 
-// blockStats compares the block means of two pictures, in squared grey values, averaged over the channels.
+// blockStats compares the block means of two images, in squared grey values, averaged over the channels.
 type blockStats struct{ squaredError, frameVariance, templateVariance, covariance float64 }
 
-// compareBlocks looks at the whole blocks where the pictures overlap; ok is false if there is none.
+// compareBlocks looks at the whole blocks where the images overlap; ok is false if there is none.
 func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool) {
 	x, top := max(dx, 0), max(dy, 0)
 	across, bottom := (frame.w-max(dx, -dx))/blockSide, frame.h+min(dy, 0)
@@ -76,7 +76,7 @@ func compareBlocks(frame, template *Picture, dx, dy int) (b blockStats, ok bool)
 	return b, true
 }
 
-// contrastOf is Contrast for a picture.
+// contrastOf is Contrast for an image.
 func (w *Worker) contrastOf(p *Picture) (float64, error) {
 	gray, err := w.grayOf(p)
 	if err != nil {

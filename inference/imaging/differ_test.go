@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestDiffers: of a template whose left half is dark, the share that another picture differs by, and the grey values
+// TestDiffers: of a template whose left half is dark, the share that another image differs by, and the grey values
 // between.
 func TestDiffers(t *testing.T) {
 	halves := func(left, right uint8, edge int) []byte {

@@ -106,7 +106,7 @@ func (w *Worker) resize(dst, src *Picture, width, height int, f Filter) error {
 	}
 }
 
-// cutOut fills dst with the part of a larger picture that begins at x, y.
+// cutOut fills dst with the part of a larger image that begins at x, y.
 func cutOut(dst, from *Picture, x, y int) {
 	row := dst.w * dst.c
 	for i := range dst.h {

@@ -233,7 +233,7 @@ func TestCropHasTorchvisionsSize(t *testing.T) {
 	}
 }
 
-// A picture that is hardly more than a line is not enlarged to gigabytes.
+// An image that is hardly more than a line is not enlarged to gigabytes.
 func TestCropRefusesALine(t *testing.T) {
 	spec := Spec{Width: 64, Height: 64, Colour: Gray, Sources: []Source{FromFrame}, Resize: Crop, Scale: 1, Mean: []float64{0}, Std: []float64{1}}
 	for _, c := range []struct {
@@ -280,7 +280,7 @@ func TestFillRefuses(t *testing.T) {
 	if _, err := w.Fill(dst, none, p, tpl, Shift{}); !errors.Is(err, inspection.ErrImage) {
 		t.Errorf("no resizing and another size: got %v, want ErrImage", err)
 	}
-	if _, err := w.NewTemplate(inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no picture")}, pairSpec, true); !errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) {
+	if _, err := w.NewTemplate(inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no image")}, pairSpec, true); !errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) {
 		t.Errorf("a broken template: got %v, want ErrInvalid and not ErrImage", err)
 	}
 }

@@ -2,7 +2,7 @@ package imaging
 
 import "hash/maphash"
 
-// Fingerprint is a 128-bit hash of a picture's pixels and size. Two pictures with one fingerprint are taken to be pixel
+// Fingerprint is a 128-bit hash of an image's pixels and size. Two images with one fingerprint are taken to be pixel
 // for pixel the same; it means something within one process only.
 type Fingerprint [2]uint64
 
@@ -14,7 +14,7 @@ func NewFingerprinter() *Fingerprinter {
 	return &Fingerprinter{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}}
 }
 
-// Of hashes a picture.
+// Of hashes an image.
 func (f *Fingerprinter) Of(p *Picture) Fingerprint {
 	var fp Fingerprint
 	size := [...]int{p.Width(), p.Height(), p.Channels()}

@@ -9,7 +9,7 @@ import (
 	"gocv.io/x/gocv"
 )
 
-// GreyPNG encodes a picture, which is no part of another, as an 8-bit grey PNG. OpenCV needs a third of the time of
+// GreyPNG encodes an image, which is no part of another, as an 8-bit grey PNG. OpenCV needs a third of the time of
 // image/png, which tries five filters on each row.
 func GreyPNG(picture *image.Gray) ([]byte, error) {
 	mat, err := gocv.NewMatFromBytes(picture.Rect.Dy(), picture.Stride, gocv.MatTypeCV8UC1, picture.Pix)

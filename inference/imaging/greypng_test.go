@@ -24,7 +24,7 @@ func TestGreyPicturesComeBackAsTheyWere(t *testing.T) {
 			t.Fatalf("%v: %v", size, err)
 		}
 		if grey, ok := got.(*image.Gray); !ok || grey.Rect != want.Rect || !bytes.Equal(grey.Pix, want.Pix) {
-			t.Errorf("%v: another picture came back", size)
+			t.Errorf("%v: another image came back", size)
 		}
 	}
 }

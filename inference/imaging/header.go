@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Limits bound what a picture may ask for, judged by its header before anything is decoded.
+// Limits bound what an image may ask for, judged by its header before anything is decoded.
 type Limits struct {
 	// width times height; 0 means the default. A progressive JPEG may have a quarter of it: it needs more memory for
 	// each pixel
@@ -32,9 +32,9 @@ func (l Limits) orDefault() Limits {
 	return d
 }
 
-// Header is what a picture's header declares.
+// Header is what an image's header declares.
 type Header struct {
-	Width       int  // px, of the upright picture
+	Width       int  // px, of the upright image
 	Height      int  // px
 	Channels    int  // 1 or 3
 	Progressive bool // a JPEG of many scans
@@ -87,7 +87,7 @@ func (h Header) check(im inspection.Image, limits Limits) error {
 		if h.Orientation.Turned() {
 			turned = " as its orientation tag turns it"
 		}
-		return fmt.Errorf("%w: the frame says %d x %d px, the picture %d x %d%s", inspection.ErrImage, im.Width, im.Height, h.Width, h.Height, turned)
+		return fmt.Errorf("%w: the frame says %d x %d px, the image %d x %d%s", inspection.ErrImage, im.Width, im.Height, h.Width, h.Height, turned)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // maxScans is how many scans a JPEG may have. A progressive encoder writes about ten; a bomb tens of thousands, each of
-// which costs a pass over the whole picture.
+// which costs a pass over the whole image.
 const maxScans = 64
 
 // JPEG marker codes, the byte after 0xFF.
@@ -68,7 +68,7 @@ func parseSOF(m byte, body []byte) (Header, error) {
 
 // checkScans refuses a JPEG with more than maxScans scans, and one that ends before its scans have sent all, without
 // decoding one: it follows the markers and leaps over what lies between. The decoder takes what was never sent for
-// zeros, and a picture that lost its last scans for a whole one. padding is the number of bytes that stand right before
+// zeros, and an image that lost its last scans for a whole one. padding is the number of bytes that stand right before
 // a marker as the data 0xFF does, which is written 0xFF00. Many USB cameras write one too many where the data fill
 // their last byte. The decoder may skip so many, and more of them are damage.
 func checkScans(data []byte) (padding int, err error) {

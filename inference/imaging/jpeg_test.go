@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The 13 files are one picture in 13 samplings of its colours, written by libjpeg-turbo. Cameras and programs write
+// The 13 files are one image in 13 samplings of its colours, written by libjpeg-turbo. Cameras and programs write
 // others than the usual four, and whoever looks at the file sees it.
 func TestDecodeTakesEveryChromaSampling(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
@@ -119,7 +119,7 @@ func tagged(im inspection.Image, o inspection.Orientation) inspection.Image {
 	return im
 }
 
-// Every size and pixel is that of the upright picture, in full and at a smaller scale.
+// Every size and pixel is that of the upright image, in full and at a smaller scale.
 func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
 	const width, height = 96, 64
@@ -155,7 +155,7 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 	}
 }
 
-// firstMisplaced compares an upright picture with the stored one.
+// firstMisplaced compares an upright image with the stored one.
 func firstMisplaced(upright, stored *Picture, o inspection.Orientation) (image.Point, bool) {
 	if w, h := o.Size(stored.w, stored.h); w != upright.w || h != upright.h || upright.c != stored.c || upright.rgb != stored.rgb {
 		return image.Point{}, false

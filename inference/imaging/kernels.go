@@ -144,7 +144,7 @@ func copyStrided(dst, src []byte, n, ds, ss int) {
 	C.copy_u8(cBytes(dst), cBytes(src), C.size_t(n), C.size_t(ds), C.size_t(ss))
 }
 
-// shiftedDistance returns the mean squared difference of two grey pictures of one size, the frame shifted by dx, dy
+// shiftedDistance returns the mean squared difference of two grey images of one size, the frame shifted by dx, dy
 // against the reference, over every step-th row; -1 where they do not overlap.
 func shiftedDistance(frame, reference *Picture, dx, dy, step int) float64 {
 	return float64(C.shifted_distance(cBytes(frame.buf), cBytes(reference.buf), C.int(frame.w), C.int(frame.h), C.int(dx), C.int(dy), C.int(step)))

@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// plainFit is how pictures were brought to the input's size before: a border, and the picture copied on it.
+// plainFit is how images were brought to the input's size before: a border, and the image copied on it.
 func plainFit(t *testing.T, spec Spec, p *Picture) *Picture {
 	t.Helper()
 	place, err := spec.Place(p.w, p.h)
@@ -75,7 +75,7 @@ func plainFill(dst []byte, spec Spec, frame, reference *Picture) {
 	}
 }
 
-// Samples are bit for bit what they were when every colour picture was BGR: for each layout, type, order and source.
+// Samples are bit for bit what they were when every colour image was BGR: for each layout, type, order and source.
 func TestSamplesAreTheSameBits(t *testing.T) {
 	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
 	rng := rand.New(rand.NewPCG(31, 32))
@@ -150,7 +150,7 @@ func TestSamplesAreTheSameBits(t *testing.T) {
 		cFree(got)
 	}
 	if kinds[true] < 50 || kinds[false] < 50 {
-		t.Errorf("got %d pictures in RGB and %d in BGR or grey, want many of each", kinds[true], kinds[false])
+		t.Errorf("got %d images in RGB and %d in BGR or grey, want many of each", kinds[true], kinds[false])
 	}
 }
 

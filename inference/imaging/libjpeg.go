@@ -17,9 +17,9 @@ import (
 // decodeJPEG writes data's pixels into dst, which has the size that the header declares, or an eighth, quarter or half
 // of it, and 1 (grey: libjpeg then leaves the colours out) or 3 channels, in its order. Every coefficient is read at
 // every scale, and what is missing or damaged is found alike. padding is how many bytes the scans may have too many,
-// see checkScans. libjpeg, unlike OpenCV, can be told to stop where data are missing or damaged. Each picture gets a
-// decoder of its own (some microseconds): a reused one remembers the tables of the picture before, lends them to a
-// picture that lost its own, and after some damaged pictures refuses good ones.
+// see checkScans. libjpeg, unlike OpenCV, can be told to stop where data are missing or damaged. Each image gets a
+// decoder of its own (some microseconds): a reused one remembers the tables of the image before, lends them to an
+// image that lost its own, and after some damaged images refuses good ones.
 func decodeJPEG(data []byte, padding int, dst *Picture) error {
 	space := C.int(C.JCS_GRAYSCALE)
 	switch {

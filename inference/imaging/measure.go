@@ -11,19 +11,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// A picture of up to wholePixels is measured whole; of a larger one about measuredPixels are looked at.
+// An image of up to wholePixels is measured whole; of a larger one about measuredPixels are looked at.
 const (
 	wholePixels    = 1 << 20
 	measuredPixels = 1 << 18
 )
 
-// Measure returns the facts of a decoded picture: the size of its frame, and mean, contrast and sharpness of its grey
-// form. Those of a picture of more than 2^20 px are estimates over rows that hold about 2^18 px, each with both
+// Measure returns the facts of a decoded image: the size of its frame, and mean, contrast and sharpness of its grey
+// form. Those of an image of more than 2^20 px are estimates over rows that hold about 2^18 px, each with both
 // neighbours for the Laplacian: one row of each of as many strips of equal height. So the facts of a frame of 20 Mpx
 // cost no more than those of a frame of 1.
 func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
 	if len(p.buf) == 0 {
-		return inspection.ImageFacts{}, fmt.Errorf("measure picture: %w: it is empty", inspection.ErrImage)
+		return inspection.ImageFacts{}, fmt.Errorf("measure image: %w: it is empty", inspection.ErrImage)
 	}
 	w.rows = measuredRows(w.rows[:0], p.w, p.h)
 	if n := 3 * p.w; p.c == 3 && len(w.line) < n {
@@ -33,8 +33,8 @@ func (w *Worker) Measure(p *Picture) (inspection.ImageFacts, error) {
 	return inspection.ImageFacts{Width: p.frameW, Height: p.frameH, Mean: mean, Contrast: math.Sqrt(variance), Sharpness: sharpness}, nil
 }
 
-// MeanColour returns the means of red, green and blue, 0..255, of a decoded picture, over the rows that Measure looks
-// at. They are equal for a grey picture.
+// MeanColour returns the means of red, green and blue, 0..255, of a decoded image, over the rows that Measure looks
+// at. They are equal for a grey image.
 func (w *Worker) MeanColour(p *Picture) (rgb [3]float64) {
 	w.rows = measuredRows(w.rows[:0], p.w, p.h)
 	var b, g, r int
@@ -51,7 +51,7 @@ func (w *Worker) MeanColour(p *Picture) (rgb [3]float64) {
 	return [3]float64{float64(r) / n, float64(g) / n, float64(b) / n}
 }
 
-// measuredRows appends the rows to look at. Where in its strip a row lies follows the golden ratio, so that a picture's
+// measuredRows appends the rows to look at. Where in its strip a row lies follows the golden ratio, so that an image's
 // own period (pads, a mesh, the lines of a mosaic) never falls in step with the rows.
 func measuredRows(rows []int32, w, h int) []int32 {
 	n := h
@@ -81,7 +81,7 @@ func (w *Worker) grayOf(p *Picture) (*Picture, error) {
 	return &w.gray, nil
 }
 
-// toGray is OpenCV's name for making a colour picture grey.
+// toGray is OpenCV's name for making a colour image grey.
 func (p *Picture) toGray() gocv.ColorConversionCode {
 	if p.rgb {
 		return gocv.ColorRGBToGray

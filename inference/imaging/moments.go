@@ -123,8 +123,8 @@ import "C"
 
 import "unsafe"
 
-// moments returns mean and variance of a picture's grey form and the variance of its Laplacian: over the rows listed,
-// or all where rows is nil. scratch holds three rows of grey, for a picture in colour. plain: without vector
+// moments returns mean and variance of an image's grey form and the variance of its Laplacian: over the rows listed,
+// or all where rows is nil. scratch holds three rows of grey, for an image in colour. plain: without vector
 // instructions, to the same result.
 func moments(p *Picture, rows []int32, scratch []byte, plain bool) (mean, variance, sharpness float64) {
 	n := len(rows)

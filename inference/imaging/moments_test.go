@@ -179,7 +179,7 @@ func TestMeasuredRows(t *testing.T) {
 	}
 }
 
-// The facts of a large picture are estimates. They are near, also where the picture has a period that divides the
+// The facts of a large image are estimates. They are near, also where the image has a period that divides the
 // distance of the rows.
 func TestMeasureEstimatesLargePictures(t *testing.T) {
 	w, rng := newTestWorker(t), rand.New(rand.NewPCG(9, 10))
@@ -207,7 +207,7 @@ func TestMeasureEstimatesLargePictures(t *testing.T) {
 func TestMeasureRefusesAnEmptyPicture(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
 	if facts, err := w.Measure(p); err == nil {
-		t.Errorf("got %+v of an empty picture, want an error", facts)
+		t.Errorf("got %+v of an empty image, want an error", facts)
 	}
 }
 
@@ -373,7 +373,7 @@ func TestRawPixelsAreAsOpenCVConvertsThem(t *testing.T) {
 	}
 }
 
-// What a picture borrowed is gone with Forget, and never written by what comes next.
+// What an image borrowed is gone with Forget, and never written by what comes next.
 func TestBorrowedBytesAreLeftAlone(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
 	data := bytes.Repeat([]byte{7, 8, 9, 10}, 60*80/4)
@@ -393,13 +393,13 @@ func TestBorrowedBytesAreLeftAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(data, sent) {
-		t.Fatal("the next picture was written into the bytes that were lent")
+		t.Fatal("the next image was written into the bytes that were lent")
 	}
 	if err := w.DecodeFor(im, []Spec{spec}, false, p); err != nil {
 		t.Fatal(err)
 	}
 	if p.Forget(); len(p.Bytes()) != 0 || p.Width() != 0 {
-		t.Errorf("after Forget the picture has %d bytes, want none", len(p.Bytes()))
+		t.Errorf("after Forget the image has %d bytes, want none", len(p.Bytes()))
 	}
 	if _, err := w.NewTemplate(inspection.Template{Key: "raw", Format: inspection.FormatRaw, Data: data}, spec, false); err == nil {
 		t.Error("a raw template without a size was taken")

@@ -27,7 +27,7 @@ type Picture struct {
 	frameW, frameH int // the frame's size: w and h, or a multiple of them where it was decoded at a smaller scale
 }
 
-// NewPicture returns an empty picture; Close frees it.
+// NewPicture returns an empty image; Close frees it.
 func NewPicture() *Picture { return &Picture{} }
 
 // Width returns the width in px, which is less than the frame's where that was decoded at a smaller scale.
@@ -39,14 +39,14 @@ func (p *Picture) Height() int { return p.h }
 // Channels returns 1 for grey and 3 for colour.
 func (p *Picture) Channels() int { return p.c }
 
-// Padded reports whether the picture came from a JPEG with bytes too many before its markers, as many USB cameras write
+// Padded reports whether the image came from a JPEG with bytes too many before its markers, as many USB cameras write
 // them.
 func (p *Picture) Padded() bool { return p.padded }
 
-// Bytes returns the pixels, to be read only. They live in the picture until its next use.
+// Bytes returns the pixels, to be read only. They live in the image until its next use.
 func (p *Picture) Bytes() []byte { return p.buf }
 
-// Forget makes the picture empty and gives back what it borrowed.
+// Forget makes the image empty and gives back what it borrowed.
 func (p *Picture) Forget() {
 	p.buf, p.w, p.h, p.c, p.frameW, p.frameH, p.rgb, p.padded = nil, 0, 0, 0, 0, 0, false, false
 }
@@ -63,21 +63,21 @@ func (p *Picture) Close() {
 // not hold its memory for ever.
 const shrinkAbove = 32 << 20
 
-// reset gives the picture a new size, in memory of its own. What its pixels hold then is undefined: the caller writes
+// reset gives the image a new size, in memory of its own. What its pixels hold then is undefined: the caller writes
 // all of them or calls Forget.
 func (p *Picture) reset(w, h, c int) error {
 	n := w * h * c
 	if len(p.own) < n || len(p.own) > shrinkAbove && len(p.own) > 4*n {
 		p.Close()
 		if p.own = cAlloc(max(n, 64)); p.own == nil {
-			return fmt.Errorf("%w: no memory for a picture of %d x %d px", inspection.ErrOverloaded, w, h)
+			return fmt.Errorf("%w: no memory for an image of %d x %d px", inspection.ErrOverloaded, w, h)
 		}
 	}
 	p.set(p.own[:n], w, h, c)
 	return nil
 }
 
-// borrow makes the picture one of bytes that are not its own. They are never written.
+// borrow makes the image one of bytes that are not its own. They are never written.
 func (p *Picture) borrow(pixels []byte, w, h, c int) { p.set(pixels, w, h, c) }
 
 func (p *Picture) set(pixels []byte, w, h, c int) {

@@ -62,7 +62,7 @@ func (w *Worker) decodeRaw(im inspection.Image, colour Colour, lent bool, dst *P
 
 func (w *Worker) decodeBayer(im inspection.Image, colour Colour, gray, bgr gocv.ColorConversionCode, dst *Picture) error {
 	if im.Width < 3 || im.Height < 3 {
-		return fmt.Errorf("%w: a Bayer picture of %d x %d px has no whole pattern", inspection.ErrImage, im.Width, im.Height)
+		return fmt.Errorf("%w: a Bayer image of %d x %d px has no whole pattern", inspection.ErrImage, im.Width, im.Height)
 	}
 	code := bgr
 	if colour == Gray {

@@ -67,7 +67,7 @@ func TestScaleFor(t *testing.T) {
 	}
 }
 
-// A frame beside a template is decoded as that is: the template's own picture differs from it nowhere.
+// A frame beside a template is decoded as that is: the template's own image differs from it nowhere.
 func TestFrameAndTemplateAreDecodedAlike(t *testing.T) {
 	w, p := newTestWorker(t), newTestPicture(t)
 	data := encodeJPEG(t, scene(640, 640), 95)
@@ -227,8 +227,8 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 	}
 }
 
-// Damage that the full decode of a colour picture refuses is refused at every scale, and the other way round; and no
-// pixel is left over from the picture before.
+// Damage that the full decode of a colour image refuses is refused at every scale, and the other way round; and no
+// pixel is left over from the image before.
 func TestScaledDecodeIsAsStrict(t *testing.T) {
 	if testing.Short() {
 		t.Skip("decodes thousands of damaged images")
@@ -255,7 +255,7 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 			for scale, specs := range scaledSpecs() {
 				first, second := over(im, specs, p, 0x00), over(im, specs, q, 0xA5)
 				if (first == nil) != (second == nil) || !bytes.Equal(p.buf, q.buf) {
-					t.Fatalf("%s at %s, bit %d: the picture depends on what lay in memory (%v, %v)", name, scale, bit, first, second)
+					t.Fatalf("%s at %s, bit %d: the image depends on what lay in memory (%v, %v)", name, scale, bit, first, second)
 				}
 				if (first == nil) != (full == nil) {
 					t.Errorf("%s at %s, bit %d: got %v, in full %v", name, scale, bit, first, full)

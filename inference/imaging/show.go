@@ -35,7 +35,7 @@ func (w *Worker) Show(im inspection.Image, dst *Picture) error {
 	return nil
 }
 
-// salvage writes into p what OpenCV, which is less strict, can read of a picture.
+// salvage writes into p what OpenCV, which is less strict, can read of an image.
 func (p *Picture) salvage(data []byte, limits Limits) error {
 	if err := CheckEncoded(data, limits); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (p *Picture) salvage(data []byte, limits Limits) error {
 // and never larger. ErrInvalid where the part does not lie in p.
 func (w *Worker) JPEG(p *Picture, part image.Rectangle, size image.Point) ([]byte, error) {
 	if part.Empty() || !part.In(image.Rect(0, 0, p.w, p.h)) || min(size.X, size.Y) < 1 {
-		return nil, fmt.Errorf("%w: part %v at %v px of a picture of %d x %d px", inspection.ErrInvalid, part, size, p.w, p.h)
+		return nil, fmt.Errorf("%w: part %v at %v px of an image of %d x %d px", inspection.ErrInvalid, part, size, p.w, p.h)
 	}
 	whole, err := p.mat()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Colour is the order of a picture's components.
+// Colour is the order of an image's components.
 type Colour uint8
 
 // The colour orders.
@@ -26,7 +26,7 @@ func (c Colour) Components() int {
 	return 3
 }
 
-// Source says which picture fills a group of a tensor's channels.
+// Source says which image fills a group of a tensor's channels.
 type Source uint8
 
 // The sources. Difference is frame minus reference, after scale, mean and std.
@@ -36,7 +36,7 @@ const (
 	FromDifference
 )
 
-// Resize says how a picture is brought to the input's size.
+// Resize says how an image is brought to the input's size.
 type Resize uint8
 
 // The ways to resize.
@@ -44,23 +44,23 @@ const (
 	Letterbox  Resize = iota // keep the aspect ratio, fill the border with Pad
 	Stretch                  // each axis on its own
 	Crop                     // bring the shorter side to the input's, cut the middle out of the longer one
-	ResizeNone               // the picture must have the input's size
+	ResizeNone               // the image must have the input's size
 )
 
-// Filter says how pixels are made of others where a picture is resized.
+// Filter says how pixels are made of others where an image is resized.
 type Filter uint8
 
-// The filters. Where a picture grows they are all the same but for rounding.
+// The filters. Where an image grows they are all the same but for rounding.
 const (
-	// every pixel counts by its distance: a triangle as wide as the picture shrinks, as of Pillow and torchvision
+	// every pixel counts by its distance: a triangle as wide as the image shrinks, as of Pillow and torchvision
 	Antialias Filter = iota
-	// the two nearest on each axis, as of OpenCV: what lies between them is not seen where a picture shrinks by more
+	// the two nearest on each axis, as of OpenCV: what lies between them is not seen where an image shrinks by more
 	// than 2
 	Linear
 	Area // the mean of those that an output pixel covers
 )
 
-// Spec says how a picture becomes one sample of a model's input. A pixel value v (0..255, after the resize) becomes
+// Spec says how an image becomes one sample of a model's input. A pixel value v (0..255, after the resize) becomes
 // (v*Scale - Mean[c]) / Std[c] for its component c; for each source, for each component of Colour is the order of
 // channels.
 type Spec struct {
@@ -74,7 +74,7 @@ type Spec struct {
 	Scaled    bool
 	Resize    Resize
 	Filter    Filter
-	Center    bool    // a letterboxed picture lies in the middle instead of top left
+	Center    bool    // a letterboxed image lies in the middle instead of top left
 	Pad       float64 // pixel value of a letterbox's border, 0..255, rounded
 	Scale     float64
 	Mean, Std []float64 // one for each component of Colour
@@ -140,7 +140,7 @@ func (s Spec) affine(c int) (a, b float32) {
 	return float32(s.Scale / s.Std[c]), float32(-s.Mean[c] / s.Std[c])
 }
 
-// Skips returns how many px of a picture of w x h px become one px of the input, on the axis that shrinks more, where
+// Skips returns how many px of an image of w x h px become one px of the input, on the axis that shrinks more, where
 // the filter leaves some of them out; 0 where every pixel counts.
 func (s Spec) Skips(w, h int) float64 {
 	if s.Filter != Linear || s.Resize == ResizeNone || w < 1 || h < 1 {
@@ -153,11 +153,11 @@ func (s Spec) Skips(w, h int) float64 {
 	return 0
 }
 
-// mostCut is how many times as long as the input a picture that is cut may be once its shorter side fits: it is resized
+// mostCut is how many times as long as the input an image that is cut may be once its shorter side fits: it is resized
 // whole, and one of 65535 x 1 px would fill the memory.
 const mostCut = 16
 
-// Place says where a picture of w x h px lies in the input. The error wraps inspection.ErrImage: ResizeNone and another
+// Place says where an image of w x h px lies in the input. The error wraps inspection.ErrImage: ResizeNone and another
 // size, or Crop of which next to nothing would be left.
 func (s Spec) Place(w, h int) (inspection.Placement, error) {
 	p := inspection.Placement{ScaleX: 1, ScaleY: 1, Width: w, Height: h}
@@ -166,14 +166,14 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 		p.ScaleX, p.ScaleY = float64(s.Width)/float64(w), float64(s.Height)/float64(h)
 	case ResizeNone:
 		if w != s.Width || h != s.Height {
-			return p, fmt.Errorf("%w: picture is %d x %d px, and the model takes %d x %d without resizing", inspection.ErrImage, w, h, s.Width, s.Height)
+			return p, fmt.Errorf("%w: image is %d x %d px, and the model takes %d x %d without resizing", inspection.ErrImage, w, h, s.Width, s.Height)
 		}
 	default:
 		iw, ih := s.inner(w, h)
 		if s.Resize == Crop && (iw > mostCut*s.Width || ih > mostCut*s.Height) {
-			return p, fmt.Errorf("%w: picture is %d x %d px, and the model, which looks at the middle, would see less than a sixteenth of it", inspection.ErrImage, w, h)
+			return p, fmt.Errorf("%w: image is %d x %d px, and the model, which looks at the middle, would see less than a sixteenth of it", inspection.ErrImage, w, h)
 		}
-		// Whole pixels: the scale is what the picture really got, not the ratio that was rounded.
+		// Whole pixels: the scale is what the image really got, not the ratio that was rounded.
 		p.ScaleX, p.ScaleY = float64(iw)/float64(w), float64(ih)/float64(h)
 		switch {
 		case s.Resize == Crop: // as torchvision's CenterCrop
@@ -187,7 +187,7 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 
 // scaleFor returns by how much smaller than its w x h px, 1, 2, 4 or 8 times, a JPEG may be decoded for inputs of
 // specs: all allow it and none is compared with a template, which is decoded in full, both sides remain at least what
-// they are then resized to, and both are divided without a rest, so that the smaller picture shows the frame from edge
+// they are then resized to, and both are divided without a rest, so that the smaller image shows the frame from edge
 // to edge, no more and no less.
 func scaleFor(specs []Spec, w, h int) int {
 	for scale := 8; scale > 1; scale /= 2 {
@@ -203,7 +203,7 @@ func scaleFor(specs []Spec, w, h int) int {
 	return 1
 }
 
-// inner returns the size in px that a picture of w x h px has inside the input, or beyond it where it is cut.
+// inner returns the size in px that an image of w x h px has inside the input, or beyond it where it is cut.
 func (s Spec) inner(w, h int) (int, int) {
 	switch s.Resize {
 	case Letterbox:

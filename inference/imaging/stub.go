@@ -75,7 +75,7 @@ func (w *Worker) MeanColour(*Picture) (rgb [3]float64) { return rgb }
 // Picture is 8-bit pixels.
 type Picture struct{}
 
-// NewPicture returns an empty picture.
+// NewPicture returns an empty image.
 func NewPicture() *Picture { return &Picture{} }
 
 // Width returns 0.
@@ -99,7 +99,7 @@ func (p *Picture) Forget() {}
 // Close does nothing.
 func (p *Picture) Close() {}
 
-// Template is a decoded defect-free picture.
+// Template is a decoded defect-free image.
 type Template struct{}
 
 // Contrast returns 0.

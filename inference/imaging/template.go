@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Template is a decoded defect-free picture, ready to be compared with frames: prepared at the input's size, and small
+// Template is a decoded defect-free image, ready to be compared with frames: prepared at the input's size, and small
 // in floats for alignment. It is read-only and may be shared by workers.
 type Template struct {
 	key    string
@@ -31,7 +31,7 @@ func (w *Worker) NewTemplate(t inspection.Template, spec Spec, aligns bool) (*Te
 	return w.newTemplate(t, spec, aligns, image.Point{})
 }
 
-// NewTiledTemplate is NewTemplate for pictures that are cut into tiles of a size in px where they are larger: a
+// NewTiledTemplate is NewTemplate for images that are cut into tiles of a size in px where they are larger: a
 // template that is larger serves FillTile, any other Fill.
 func (w *Worker) NewTiledTemplate(t inspection.Template, spec Spec, aligns bool, tile image.Point) (*Template, error) {
 	return w.newTemplate(t, spec, aligns, tile)
@@ -99,7 +99,7 @@ func (t *Template) Close() {
 // it was brought to its size by another filter.
 func (t *Template) sameSize(p *Picture) error {
 	if p.w != t.full.w || p.h != t.full.h {
-		return fmt.Errorf("%w: picture is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, region), or capture a new template", inspection.ErrImage, p.w, p.h, t.key, t.full.w, t.full.h)
+		return fmt.Errorf("%w: image is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, region), or capture a new template", inspection.ErrImage, p.w, p.h, t.key, t.full.w, t.full.h)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // FillTile is Fill for the part of p that tile names, in px of the frame: what is written is what Fill would write for
-// a picture that was cut out there, and its template cut out at the same place after it was moved by shift. The
+// an image that was cut out there, and its template cut out at the same place after it was moved by shift. The
 // placement is in pixels of the tile. p must have been decoded in full; it is only read, so that workers may fill from
 // it at the same time. Errors wrap inspection.ErrImage where sizes do not fit, and ErrInvalid where the tile is none of
 // p.

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// plainCut returns the part of p from a corner on, the border of p repeated, as a picture of its own.
+// plainCut returns the part of p from a corner on, the border of p repeated, as an image of its own.
 func plainCut(t *testing.T, p *Picture, from image.Point, w, h int) *Picture {
 	t.Helper()
 	out := newTestPicture(t)
@@ -29,7 +29,7 @@ func plainCut(t *testing.T, p *Picture, from image.Point, w, h int) *Picture {
 	return out
 }
 
-// A tile is filled as a picture is that was cut out there, whatever the input looks like and however far the template
+// A tile is filled as an image is that was cut out there, whatever the input looks like and however far the template
 // moves.
 func TestATileIsFilledAsAPictureOfItsOwn(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))

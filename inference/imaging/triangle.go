@@ -110,7 +110,7 @@ func (t *triangle) weights(from, to int) *weights {
 }
 
 // triangleWeights makes the weights as Pillow does (precompute_coeffs in its Resample.c), in whole numbers, so that
-// every processor gives the same picture.
+// every processor gives the same image.
 func triangleWeights(from, to int) *weights {
 	scale := float64(from) / float64(to)
 	width := max(scale, 1) // half of the triangle's base
@@ -129,7 +129,7 @@ func triangleWeights(from, to int) *weights {
 			at[j] = max(1-math.Abs((float64(first+j)-centre+0.5)/width), 0)
 			sum += at[j]
 		}
-		// Rounded so that they add up to the whole, and a flat picture stays as it is.
+		// Rounded so that they add up to the whole, and a flat image stays as it is.
 		whole, done, so := float64(int(1)<<out.bits), 0, 0.0
 		for j := range end - first {
 			so += at[j]

@@ -55,7 +55,7 @@ func TestAntialiasIsPillowsAndTorchvisions(t *testing.T) {
 	}
 }
 
-// furthest is the greatest difference between two pictures, 256 where their sizes differ.
+// furthest is the greatest difference between two images, 256 where their sizes differ.
 func furthest(a, b []byte) int {
 	if len(a) != len(b) {
 		return 256
@@ -67,7 +67,7 @@ func furthest(a, b []byte) int {
 	return most
 }
 
-// Whatever the sizes, a flat picture stays flat, and every pixel of the frame counts for something.
+// Whatever the sizes, a flat image stays flat, and every pixel of the frame counts for something.
 func TestAntialiasLeavesNothingOut(t *testing.T) {
 	rng := rand.New(rand.NewPCG(51, 52))
 	for range 2000 {
@@ -156,7 +156,7 @@ func TestSkipsSaysWhatTheLinearFilterLeavesOut(t *testing.T) {
 	}
 }
 
-// BenchmarkResize compares the filters, for a camera's picture of 5 Mpx.
+// BenchmarkResize compares the filters, for a camera's image of 5 Mpx.
 func BenchmarkResize(b *testing.B) {
 	w, p, out := newTestWorker(b), newTestPicture(b), newTestPicture(b)
 	for _, channels := range []int{1, 3} {

@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Worker does the imaging of one native thread: it owns the scratch pictures, and is used by one goroutine at
+// Worker does the imaging of one native thread: it owns the scratch images, and is used by one goroutine at
 // a time. Nothing in it carries from one frame to the next but memory to write over.
 type Worker struct {
 	limits Limits
@@ -36,10 +36,10 @@ func (w *Worker) Close() {
 }
 
 // Decode writes im's pixels into dst: as grey (Gray), as BGR (BGR), or as whichever of RGB and BGR is less work (RGB),
-// which dst then knows. Grey and colour pictures become either. Nothing is decoded in doubt: a truncated or damaged
-// picture, one with another size than the frame states, or one beyond the limits is an error that wraps
-// inspection.ErrImage (or ErrImageTooLarge), and dst is then empty. dst stands upright as the picture's orientation tag
-// says. Bytes after the picture's end mark are ignored.
+// which dst then knows. Grey and colour images become either. Nothing is decoded in doubt: a truncated or damaged
+// image, one with another size than the frame states, or one beyond the limits is an error that wraps
+// inspection.ErrImage (or ErrImageTooLarge), and dst is then empty. dst stands upright as the image's orientation tag
+// says. Bytes after the image's end mark are ignored.
 func (w *Worker) Decode(im inspection.Image, colour Colour, dst *Picture) error {
 	return w.decode(im, colour, nil, false, dst)
 }
@@ -89,7 +89,7 @@ func (w *Worker) decodeInto(im inspection.Image, colour Colour, specs []Spec, le
 	return dst.turn(&w.stored, h.Orientation)
 }
 
-// decodeStored decodes a picture as its pixels lie, 1/scale of its size.
+// decodeStored decodes an image as its pixels lie, 1/scale of its size.
 func decodeStored(format inspection.ImageFormat, data []byte, h Header, scale int, colour Colour, dst *Picture) error {
 	width, height := h.Orientation.Size(h.Width, h.Height)
 	if err := dst.reset(width/scale, height/scale, colour.Components()); err != nil {
@@ -128,7 +128,7 @@ func decodePNG(data []byte, dst *Picture) error {
 }
 
 // decodePNGAsGray decodes a colour PNG and makes it grey as raw pixels are. libpng would do so in linear light where
-// the file states its gamma, and the same pixels would be another picture.
+// the file states its gamma, and the same pixels would be another image.
 func decodePNGAsGray(data []byte, dst *Picture) error {
 	colours := NewPicture()
 	defer colours.Close()

@@ -44,7 +44,7 @@ func plain(t *testing.T, graph []byte, m *onnx.Model, all []replaced) (both []by
 }
 
 // TestProductsThatShipAreTheAveragesThatTheyReplace holds every model whose wide averages are computed as products
-// against ONNX Runtime's own AveragePool, of a batch of two pictures that differ.
+// against ONNX Runtime's own AveragePool, of a batch of two images that differ.
 func TestProductsThatShipAreTheAveragesThatTheyReplace(t *testing.T) {
 	newRuntime(t, Config{})
 	repo, err := models.Open(models.Shipped())
@@ -83,7 +83,7 @@ func TestProductsThatShipAreTheAveragesThatTheyReplace(t *testing.T) {
 	}
 }
 
-// runOnce runs a graph on two pictures: waves, and the same below a black border.
+// runOnce runs a graph on two images: waves, and the same below a black border.
 func runOnce(t *testing.T, graph []byte, input onnx.Tensor, names []string) (outs [][]float32) {
 	t.Helper()
 	shape := append([]int64{2}, input.Shape[1:]...)

@@ -24,8 +24,8 @@ func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inferen
 	reason := fmt.Sprintf("the graph's input %q has a fixed batch of 1", name)
 	remedy := "export the graph with an open batch"
 	switch {
-	case info.OneScale: // two of the same picture would not show it
-		reason = "one scale is made for all pictures of a batch (DynamicQuantizeLinear), so that what one shows depends on the others"
+	case info.OneScale: // two of the same image would not show it
+		reason = "one scale is made for all images of a batch (DynamicQuantizeLinear), so that what one shows depends on the others"
 		remedy = "use quantize_static"
 	case n != 1:
 		var err error
@@ -40,7 +40,7 @@ func (s *Session) tryBatch(ctx context.Context, info models.GraphInfo, o inferen
 }
 
 // fixedBatch returns the batch that the graph declares for an input, and the input; 0 where all leave it open. An input
-// of a picture without a batch axis takes one.
+// of an image without a batch axis takes one.
 func fixedBatch(m models.Manifest, info models.GraphInfo) (input string, n int64) {
 	for _, t := range info.Inputs {
 		constant := isConstant(m, t.Name)
@@ -64,7 +64,7 @@ func isConstant(m models.Manifest, input string) bool {
 	return false
 }
 
-// runTwo runs a batch of 2 and returns why the graph takes none, or "". Both samples are the same picture, which is
+// runTwo runs a batch of 2 and returns why the graph takes none, or "". Both samples are the same image, which is
 // then run alone.
 func (s *Session) runTwo(ctx context.Context, o inference.Opening) (reason string, err error) {
 	two, err := newTensors(s, 2, nil)
@@ -94,7 +94,7 @@ func (s *Session) runTwo(ctx context.Context, o inference.Opening) (reason strin
 	return s.unlike(outs, alone), nil
 }
 
-// try runs a batch of the made-up picture when it is its turn. failed is what the run said, err why there was none.
+// try runs a batch of the made-up image when it is its turn. failed is what the run said, err why there was none.
 func (t *tensors) try(ctx context.Context, o inference.Opening) (outs []decode.Output, failed, err error) {
 	t.fillNoise()
 	ran := false

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// addConstant adds an input that is no picture and fills it, once for as long as the memory is used: for every sample
+// addConstant adds an input that is no image and fills it, once for as long as the memory is used: for every sample
 // where the graph's input has two axes, else for all of them together.
 func (t *tensors) addConstant(k models.Constant) error {
 	times, shape := 1, onnx.NewShape(int64(len(k.Values)))

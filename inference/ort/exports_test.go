@@ -18,7 +18,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// export is a model with a graph of testdata, for pictures of width x height, and with these further lines of its
+// export is a model with a graph of testdata, for images of width x height, and with these further lines of its
 // manifest.
 func export(t testing.TB, graph, input string, width, height int, lines ...string) *models.Model {
 	t.Helper()
@@ -53,7 +53,7 @@ func run(t *testing.T, b inference.Batch, samples ...[]float32) []decode.Output 
 
 const foundOutput = "output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels}, box_unit: pixel, label_offset: 1}"
 
-// TestRowsThatVary: one session, whose graph finds another number of things in each picture: 16 when it is warmed, none
+// TestRowsThatVary: one session, whose graph finds another number of things in each image: 16 when it is warmed, none
 // in some. It has no batch axis at all, so what batch_sizes asks for beyond 1 cannot be had.
 func TestRowsThatVary(t *testing.T) {
 	m := export(t, "found", "image", 4, 4, foundOutput, "batch_sizes: [1, 2]")
@@ -174,7 +174,7 @@ func TestWhoTakesBatches(t *testing.T) {
 		{"columns-of-the-first", "[4]", []int{1}, `batch_sizes 4: output "output" of a batch of 2 is not the same for both samples when they are the same picture`},
 		{"columns-of-the-first", "[1, 2, 4]", []int{1}, "is not the same for both samples"},
 		{"columns-by-the-batch", "[1, 2]", []int{1}, `output "output" of a picture is not the same in a batch of 2 as alone`},
-		{"columns-of-one-scale", "[1, 2]", []int{1}, "batch_sizes 1 2: one scale is made for all pictures of a batch (DynamicQuantizeLinear)"},
+		{"columns-of-one-scale", "[1, 2]", []int{1}, "batch_sizes 1 2: one scale is made for all images of a batch (DynamicQuantizeLinear)"},
 		{"columns-of-one-scale", "[1]", []int{1}, ""},
 	} {
 		t.Run(c.graph+" "+c.sizes, func(t *testing.T) {
@@ -192,7 +192,7 @@ func TestWhoTakesBatches(t *testing.T) {
 			sample := []float32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
 			outs := run(t, b, slices.Repeat([][]float32{sample}, size)...)
 			if got := part(outs[0], size-1); !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) || !slices.Equal(got, sample) {
-				t.Errorf("got %v %v, want the picture", outs[0].Shape, got)
+				t.Errorf("got %v %v, want the image", outs[0].Shape, got)
 			}
 			if _, err := s.Lease(16); !errors.Is(err, inspection.ErrInvalid) {
 				t.Errorf("lease of 16: got %v, want ErrInvalid", err)
@@ -298,7 +298,7 @@ func TestDiffer(t *testing.T) {
 	}
 }
 
-// TestTheModelThatShipsTakesBatches, as float32 and as int8: the trial's noise is no picture, and its kernels no
+// TestTheModelThatShipsTakesBatches, as float32 and as int8: the trial's noise is no image, and its kernels no
 // reference.
 func TestTheModelThatShipsTakesBatches(t *testing.T) {
 	for _, variant := range shipped(t).Manifest.VariantNames() {

@@ -95,7 +95,7 @@ func bare(t *testing.T, s *Session, m *models.Model, variant string, level onnx.
 	return network
 }
 
-// fillGrey fills in a golden picture, and its template behind it, as the grey bytes that they are. Of a picture twice
+// fillGrey fills in a golden image, and its template behind it, as the grey bytes that they are. Of an image twice
 // the input's size it takes every other pixel.
 func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenPicture) {
 	t.Helper()

@@ -14,7 +14,7 @@ func number(n, value uint64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(nil, n<<3), value)
 }
 
-// identity is a graph that copies a picture, in a version of the file format, and of an operator domain beside
+// identity is a graph that copies an image, in a version of the file format, and of an operator domain beside
 // ai.onnx's 17.
 func identity(ir uint64, domain string, version uint64) []byte {
 	tensor := func(n uint64, name string) []byte {

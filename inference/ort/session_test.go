@@ -264,7 +264,7 @@ func TestOpenRefuses(t *testing.T) {
 		"half a graph":  withGraph(t, good, graph[:len(graph)/2]),
 		"external data": withGraph(t, good, append(append([]byte(nil), graph...), field(7, field(5, []byte{14 << 3, 1}))...)),
 		// its metadata, and the manifest has batches
-		"a loop over one picture": withGraph(t, good, append(append([]byte(nil), graph...),
+		"a loop over one image": withGraph(t, good, append(append([]byte(nil), graph...),
 			field(14, append(field(1, []byte("args")), field(2, []byte("{'nms': True}"))...))...)),
 		"another input": altered(good, func(m *models.Manifest) {
 			m.Inputs = append([]models.Input(nil), m.Inputs...)

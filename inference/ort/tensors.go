@@ -77,7 +77,7 @@ func (t *tensors) addInput(in models.Input) error {
 	if in.Layout == models.NHWC {
 		shape = onnx.NewShape(n, h, w, c)
 	}
-	if t.session.ranks[in.Name] == 3 { // one picture, and no batch
+	if t.session.ranks[in.Name] == 3 { // one image, and no batch
 		shape = shape[1:]
 	}
 	bytes := int(shape.FlattenedSize())

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// How far the answers to one picture may be apart. What the trial is to find is gross, such as nothing at all for the
+// How far the answers to one image may be apart. What the trial is to find is gross, such as nothing at all for the
 // second sample. What it must bear is that a kernel adds up in another order for two samples, rounds to half precision,
 // or comes out at the next step of int8, which is 1/255 of the range.
 const (
@@ -20,7 +20,7 @@ const (
 	ofAll     = 0.1  // of the numbers that are not 0 may differ more: a choice among near equals fell the other way
 )
 
-// fillNoise fills every sample of a batch with the same made-up picture: noise, the same at each load, in the range
+// fillNoise fills every sample of a batch with the same made-up image: noise, the same at each load, in the range
 // that pixels have in the tensor.
 func (t *tensors) fillNoise() {
 	for i, in := range t.session.manifest.Inputs {
@@ -42,8 +42,8 @@ func (t *tensors) fillNoise() {
 	}
 }
 
-// unlike says which output of a batch of 2 is not the same for both samples, which are the same picture, or not as that
-// of the picture alone; "" where all are. alone is nil where the picture alone does not run. Of outputs whose rows are
+// unlike says which output of a batch of 2 is not the same for both samples, which are the same image, or not as that
+// of the image alone; "" where all are. alone is nil where the image alone does not run. Of outputs whose rows are
 // what was found, the order of rows does not count, and their number may depend on the batch.
 func (s *Session) unlike(two, alone []decode.Output) string {
 	axes := s.manifest.OutputAxes()
@@ -69,9 +69,9 @@ func (s *Session) unlike(two, alone []decode.Output) string {
 		}
 		switch {
 		case differ(parts[0], parts[1]):
-			return fmt.Sprintf("output %q of a batch of 2 is not the same for both samples when they are the same picture", name)
+			return fmt.Sprintf("output %q of a batch of 2 is not the same for both samples when they are the same image", name)
 		case len(parts) > 2 && differ(parts[0], parts[2]):
-			return fmt.Sprintf("output %q of a picture is not the same in a batch of 2 as alone", name)
+			return fmt.Sprintf("output %q of an image is not the same in a batch of 2 as alone", name)
 		}
 	}
 	return ""
@@ -90,7 +90,7 @@ func sortedColumns(rows []float32, width int) []float32 {
 	return out
 }
 
-// differ reports whether two answers to one picture are further apart than kernels make them. No number is like no
+// differ reports whether two answers to one image are further apart than kernels make them. No number is like no
 // number.
 func differ(a, b []float32) bool {
 	if len(a) != len(b) {

@@ -70,7 +70,7 @@ func TestWarmUpsTakeTheirTurn(t *testing.T) {
 	}
 	_ = s.Close()
 	if want := []int{1, 1, 1, 2, 1, 1, 1}; !reflect.DeepEqual(turns, want) {
-		t.Errorf("warmed up with threads %v, want %v: a batch of 2, its picture alone, each size by one, the smallest by all", turns, want)
+		t.Errorf("warmed up with threads %v, want %v: a batch of 2, its image alone, each size by one, the smallest by all", turns, want)
 	}
 	full := errors.New("no turn")
 	o.Warm = func(context.Context, int, func() error) error { return full }

@@ -160,7 +160,7 @@ func TestDecodingIsPredictedFromBytes(t *testing.T) {
 	}
 }
 
-// A picture that is slow to decode says nothing of another camera's, and while the machine stood still nothing of
+// An image that is slow to decode says nothing of another camera's, and while the machine stood still nothing of
 // itself: who is refused for it too long is let pass, and what that one takes is believed.
 func TestADecodeTimeRefusesOnlyItsOwnAndNotForLong(t *testing.T) {
 	q := open(t, 1)
@@ -177,7 +177,7 @@ func TestADecodeTimeRefusesOnlyItsOwnAndNotForLong(t *testing.T) {
 		q.ObserveFill(schedule.Source{View: "slow", Format: inspection.FormatJPEG}, 500_000, 15*ms, epoch)
 	}
 	if err := from("other", ms); err != nil {
-		t.Errorf("5 ms to decode and a run of 10 in 20 ms, beside a camera whose pictures take 15: got %v", err)
+		t.Errorf("5 ms to decode and a run of 10 in 20 ms, beside a camera whose images take 15: got %v", err)
 	}
 	if err := from("slow", ms); !errors.Is(err, inspection.ErrDeadline) {
 		t.Errorf("15 ms to decode and a run of 10 in 20 ms: got %v, want ErrDeadline", err)
@@ -226,7 +226,7 @@ func TestOnlyAFasterTryIsBelieved(t *testing.T) {
 	}
 }
 
-// The first picture of a process is decoded by code and into memory that nobody touched yet. Those after it must not
+// The first image of a process is decoded by code and into memory that nobody touched yet. Those after it must not
 // pay.
 func TestOneSlowPictureIsNotBelieved(t *testing.T) {
 	q := open(t, 1)

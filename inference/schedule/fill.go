@@ -6,17 +6,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Source groups pictures that take about the same time per byte to decode and to write into the tensor.
+// Source groups images that take about the same time per byte to decode and to write into the tensor.
 type Source struct {
 	Recipe, View string
 	Format       inspection.ImageFormat
-	Tile         bool // a part of a picture that is decoded already
+	Tile         bool // a part of an image that is decoded already
 }
 
 // fillRate predicts this time for one source.
 type fillRate struct {
 	perByte float64 // nanoseconds
-	seen    int     // pictures that were measured
+	seen    int     // images that were measured
 	trust
 }
 
@@ -26,8 +26,8 @@ type fillRates map[Source]*fillRate
 // mostSources bounds fillRates: cameras name their views.
 const mostSources = 4096
 
-// of returns a source's rate. It starts at 100 MB a second for compressed pictures and 1 GB for raw pixels, what one
-// core does. This guess counts as one measurement, because the first pictures of a process take many times as long as
+// of returns a source's rate. It starts at 100 MB a second for compressed images and 1 GB for raw pixels, what one
+// core does. This guess counts as one measurement, because the first images of a process take many times as long as
 // later ones.
 func (f fillRates) of(s Source, now time.Duration) *fillRate {
 	r := f[s]

@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Pledge stands for samples that will be added later, such as the other tiles of a picture that was taken in. Forecast
+// Pledge stands for samples that will be added later, such as the other tiles of an image that was taken in. Forecast
 // counts them as waiting. The owner lowers Left with each sample that is added.
 type Pledge[K comparable] struct {
 	Session  K

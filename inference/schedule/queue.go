@@ -26,7 +26,7 @@ type Sample[K comparable, V any] struct {
 	Arrival  time.Time // when it came
 	Source   Source    // with Bytes: what it takes to decode it
 	Bytes    int       // encoded size; 0: nothing is decoded
-	Follow   int       // samples still to be added that the same answer needs, as the other tiles of a picture
+	Follow   int       // samples still to be added that the same answer needs, as the other tiles of an image
 
 	due, since time.Duration // Deadline and Arrival on the queue's clock; due is never where there is no deadline
 	rate       *fillRate     // of its source; nil where nothing is decoded

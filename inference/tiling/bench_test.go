@@ -20,7 +20,7 @@ var crowds = map[string]func(r *rand.Rand) (left, right inspection.Candidate){
 	},
 }
 
-// BenchmarkMergingACrowd takes as many pairs as a picture may have.
+// BenchmarkMergingACrowd takes as many pairs as an image may have.
 func BenchmarkMergingACrowd(b *testing.B) {
 	for name, draw := range crowds {
 		b.Run(name, func(b *testing.B) {

@@ -7,23 +7,23 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// MaxTiles bounds the tiles of one picture: one of 128 Mpx in tiles of 640 px that share 128 has about 500.
+// MaxTiles bounds the tiles of one image: one of 128 Mpx in tiles of 640 px that share 128 has about 500.
 const MaxTiles = 4096
 
-// Grid is a picture cut into tiles.
+// Grid is an image cut into tiles.
 type Grid struct {
-	Width, Height int               // of the picture, px
-	Tiles         []image.Rectangle // row by row; they cover the picture, and none leaves it
+	Width, Height int               // of the image, px
+	Tiles         []image.Rectangle // row by row; they cover the image, and none leaves it
 }
 
-// Fits reports whether a picture of w x h px needs no cutting.
+// Fits reports whether an image of w x h px needs no cutting.
 func Fits(t inspection.Tiling, w, h int) bool {
 	return t == (inspection.Tiling{}) || w <= t.Width && h <= t.Height
 }
 
-// Cut lays tiles over a picture of w x h px, as few as there can be where neighbours share t.Overlap px. They are
+// Cut lays tiles over an image of w x h px, as few as there can be where neighbours share t.Overlap px. They are
 // spread evenly, so that what is to spare widens the overlaps instead of crowding the last two tiles. A side on which
-// the picture is shorter than a tile has one, as long as the picture. The error wraps inspection.ErrImageTooLarge: more
+// the image is shorter than a tile has one, as long as the image. The error wraps inspection.ErrImageTooLarge: more
 // than MaxTiles.
 func Cut(t inspection.Tiling, w, h int) (Grid, error) {
 	across, down := count(w, t.Width, t.Overlap), count(h, t.Height, t.Overlap)

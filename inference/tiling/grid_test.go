@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// drawTiling draws a tiling and a picture that it makes a moderate number of tiles of.
+// drawTiling draws a tiling and an image that it makes a moderate number of tiles of.
 func drawTiling(t *rapid.T) (inspection.Tiling, int, int) {
 	w, h := rapid.IntRange(64, 200).Draw(t, "tile width"), rapid.IntRange(64, 200).Draw(t, "tile height")
 	tl := inspection.Tiling{Width: w, Height: h, Overlap: rapid.IntRange(8, min(w, h)/2).Draw(t, "overlap")}
@@ -37,7 +37,7 @@ func TestTilesCoverThePictureAndShareTheOverlap(t *testing.T) {
 		columns, rows := map[image.Point]bool{}, map[image.Point]bool{}
 		for _, r := range g.Tiles {
 			if r.Dx() != min(tl.Width, w) || r.Dy() != min(tl.Height, h) || !r.In(image.Rect(0, 0, w, h)) {
-				t.Fatalf("tile %v of a picture of %d x %d", r, w, h)
+				t.Fatalf("tile %v of an image of %d x %d", r, w, h)
 			}
 			columns[image.Pt(r.Min.X, r.Max.X)], rows[image.Pt(r.Min.Y, r.Max.Y)] = true, true
 		}

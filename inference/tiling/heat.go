@@ -9,11 +9,11 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// MaxMapSide bounds the sides of a picture's blended map, in cells.
+// MaxMapSide bounds the sides of an image's blended map, in cells.
 const MaxMapSide = 2048
 
-// Heat blends the anomaly maps of a picture's tiles into one. Where tiles overlap, the weight of each rises linearly
-// from 0 at its border to 1 where the overlap ends, so that no seam is seen; at the picture's own borders it is 1. The
+// Heat blends the anomaly maps of an image's tiles into one. Where tiles overlap, the weight of each rises linearly
+// from 0 at its border to 1 where the overlap ends, so that no seam is seen; at the image's own borders it is 1. The
 // blended map has as many cells for each pixel as the tiles' maps, or fewer: at most MaxMapSide a side, of which each
 // then is the mean over its area. A tile's map is brought to that size when it comes, so that what is held does not
 // grow with the models' maps.
@@ -169,7 +169,7 @@ func (h *Heat) ramps(at int, s scale) (across, down []float64) {
 	return across, down
 }
 
-// overlaps returns how many px a tile shares with the next one on each side, 0 at the picture's borders.
+// overlaps returns how many px a tile shares with the next one on each side, 0 at the image's borders.
 func (g Grid) overlaps(at int) (left, right, above, below int) {
 	t := g.Tiles[at]
 	across := 1

@@ -18,7 +18,7 @@ const (
 	// partFrom is which share of what is seen of a cut thing must lie in another for it to be a part of that.
 	partFrom = 0.5
 	border   = decode.Border
-	// MaxCandidates bounds what all tiles of one picture may show together, so that merging takes a second at the
+	// MaxCandidates bounds what all tiles of one image may show together, so that merging takes a second at the
 	// worst. Beyond, the model is broken or the floor too low.
 	MaxCandidates = 20_000
 	// maxNear bounds, for the same reason, how many pairs of candidates of one class may overlap from tile to tile,
@@ -31,7 +31,7 @@ type sighting struct {
 	inspection.Candidate
 	tile image.Rectangle
 	in   int     // the tile's number
-	cut  borders // those of its tile that it reaches and behind which the picture goes on; none: it is whole
+	cut  borders // those of its tile that it reaches and behind which the image goes on; none: it is whole
 	wide bool    // it has no mask and is as large as its tile: something is there, and nobody says where
 	mask window
 	packed
@@ -93,7 +93,7 @@ func (g Grid) sightings(said [][]inspection.Candidate, parts [][]decode.Part) ([
 		}
 		for _, s := range all {
 			if len(out) == MaxCandidates {
-				return nil, fmt.Errorf("%w: the tiles of one picture show more than %d candidates: raise report_at in the recipe, or look at what the model was fed", inspection.ErrModelOutput, MaxCandidates)
+				return nil, fmt.Errorf("%w: the tiles of one image show more than %d candidates: raise report_at in the recipe, or look at what the model was fed", inspection.ErrModelOutput, MaxCandidates)
 			}
 			c := s.Candidate
 			s.tile, s.in = tile, i
@@ -123,7 +123,7 @@ const (
 	below
 )
 
-// cuts returns the borders of a tile that a box, in pixels of the frame, reaches and behind which the picture goes on.
+// cuts returns the borders of a tile that a box, in pixels of the frame, reaches and behind which the image goes on.
 func (g Grid) cuts(tile image.Rectangle, b inspection.Box) borders {
 	return reaches(tile, b) & some(tile.Min.X > 0, tile.Min.Y > 0, tile.Max.X < g.Width, tile.Max.Y < g.Height)
 }
@@ -153,7 +153,7 @@ func compare(a, b sighting) int {
 	)
 }
 
-// mergeClass merges the sightings of one class, which are in order. It adds to the picture's pairs of neighbours.
+// mergeClass merges the sightings of one class, which are in order. It adds to the image's pairs of neighbours.
 func (g Grid) mergeClass(all []sighting, pairs *int) ([]inspection.Candidate, error) {
 	near, err := neighbours(all, pairs)
 	if err != nil {

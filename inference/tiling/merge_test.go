@@ -97,7 +97,7 @@ func TestMergingKeepsItsPromises(t *testing.T) {
 		}
 		for _, c := range got {
 			if b := c.Box; b.X1 < 0 || b.Y1 < 0 || b.X2 > float64(g.Width) || b.Y2 > float64(g.Height) {
-				t.Fatalf("%v lies outside a picture of %d x %d", b, g.Width, g.Height)
+				t.Fatalf("%v lies outside an image of %d x %d", b, g.Width, g.Height)
 			}
 		}
 		for i, tile := range g.Tiles {
@@ -181,7 +181,7 @@ func TestWhatIsSeenTwice(t *testing.T) {
 	}
 }
 
-// masked gives each candidate a mask of a picture that is spotted all over, as far as it lies in its box.
+// masked gives each candidate a mask of an image that is spotted all over, as far as it lies in its box.
 func masked(width, height, dx, dy int, cs []inspection.Candidate) []inspection.Candidate {
 	for i, c := range cs {
 		x, y, w, h := int(c.Box.X1), int(c.Box.Y1), int(c.Box.W()), int(c.Box.H())

@@ -15,7 +15,7 @@ const bend = 1.0 / 16
 // maxTried bounds how many sightings are moved about to find one a partner.
 const maxTried = 64
 
-// link says that two sightings of tiles that share a part of the picture may be one thing.
+// link says that two sightings of tiles that share a part of the image may be one thing.
 type link struct {
 	a, b int     // the earlier one first
 	off  float64 // px, see offStraight

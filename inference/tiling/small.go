@@ -75,6 +75,6 @@ func enough(all []sighting, parts []int) bool {
 	if len(masks) == len(parts) && pixels > 0 {
 		size *= float64(united(masks).pixels()) / float64(pixels)
 	}
-	// tiles divide the picture into cells differently: by half of one, it may be
+	// tiles divide the image into cells differently: by half of one, it may be
 	return size+0.5 >= float64(all[parts[0]].least)
 }

@@ -58,7 +58,7 @@ func byPlace(all []inspection.Candidate) []inspection.Candidate {
 	return all
 }
 
-// Tiles of 64 px that share 16, and the same picture in one.
+// Tiles of 64 px that share 16, and the same image in one.
 func tiledAndWhole(t interface{ Fatal(...any) }) (tiles, whole Grid) {
 	tiles, err := Cut(inspection.Tiling{Width: 64, Height: 64, Overlap: 16}, 150, 100)
 	if err != nil {
@@ -99,7 +99,7 @@ func TestAnAnomalyInSmallPartsHasItsPlace(t *testing.T) {
 	said, parts = mapSeen(t, g, anomalies, 200, 0.75, line{40, 50, 60, 50, 2})
 	got, err = Merge(g, said, parts)
 	if err != nil || len(got) != 1 || got[0].Mask != nil || got[0].Score != 0.75 {
-		t.Errorf("a speck: got %v, %v; want the picture's score without a place", got, err)
+		t.Errorf("a speck: got %v, %v; want the image's score without a place", got, err)
 	}
 }
 

@@ -38,7 +38,7 @@ func TestLoad(t *testing.T) {
 	put(t, dir, "pictures/board/board.rev2.JPG", jpeg+"2")
 	put(t, dir, "pictures/board/side.jpeg", jpeg+"3")
 	put(t, dir, "pictures/board/notes.txt", "x")
-	put(t, dir, "pictures/board/._top.png", "not a picture")
+	put(t, dir, "pictures/board/._top.png", "not an image")
 	put(t, dir, "pictures/board/old/gone.png", png)
 	put(t, dir, "shared.png", png+"4")
 	if err := os.Symlink("../../shared.png", filepath.Join(dir, "pictures/board/linked.png")); err != nil {
@@ -78,13 +78,13 @@ func TestLoadFaults(t *testing.T) {
 		{"up and out", "../" + filepath.Base(outside), nil, "escapes"},
 		{"absolute", outside, nil, "escapes"},
 		{"a link out", "t", func(t *testing.T, dir string) { link(t, outside, filepath.Join(dir, "t")) }, "escapes"},
-		{"a picture that is a link out", "t", func(t *testing.T, dir string) {
+		{"an image that is a link out", "t", func(t *testing.T, dir string) {
 			put(t, dir, "t/a.png", png)
 			link(t, filepath.Join(outside, "secret.png"), filepath.Join(dir, "t/b.png"))
 		}, "escapes"},
 		{"one key twice", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", png); put(t, dir, "t/a.jpg", jpeg) }, `both have the key "a"`},
 		{"another format than its ending", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.jpg", png) }, "is not a jpeg file by its first bytes"},
-		{"an empty picture", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", "") }, "is not a png file"},
+		{"an empty image", "t", func(t *testing.T, dir string) { put(t, dir, "t/a.png", "") }, "is not a png file"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -251,7 +251,7 @@ func TestParseFaults(t *testing.T) {
 		{"closed by hand", polygon("[[0,0],[10,0],[10,10],[0,0]]"), "the same point appears twice in a row"},
 
 		{"reference without folder", with("reference: {align: none}"), "reference.folder: it is missing"},
-		{"reference without pictures", with("reference: {folder: t}"), "6:21: reference.folder: there is no template image"},
+		{"reference without images", with("reference: {folder: t}"), "6:21: reference.folder: there is no template image"},
 		{"shift without align", with("reference: {align: none, max_shift_px: 3}"), "no shift is measured with align: none"},
 		{"align without shift", with("reference: {align: translation}"), "reference.max_shift_px: it is missing"},
 		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation`},
@@ -332,7 +332,7 @@ func TestParseTemplateFaults(t *testing.T) {
 		{"no key", withFolder, change(func(p *inspection.Template) { p.Key = "" }), "no name that a frame can send"},
 		{"control character", withFolder, change(func(p *inspection.Template) { p.Key = "a\n" }), "no name that a frame can send"},
 		{"another format", withFolder, change(func(p *inspection.Template) { p.Format = inspection.FormatJPEG }), "is not a jpeg file by its first bytes"},
-		{"no picture", withFolder, change(func(p *inspection.Template) { p.Data = []byte("hello"); p.Format = 0 }), "by its first bytes"},
+		{"no image", withFolder, change(func(p *inspection.Template) { p.Data = []byte("hello"); p.Format = 0 }), "by its first bytes"},
 		{"another digest", withFolder, change(func(p *inspection.Template) { p.Digest = "00" }), `has the digest 00, its bytes have `},
 	}
 	for _, tt := range tests {
@@ -367,12 +367,12 @@ func TestDigest(t *testing.T) {
 	}
 	seen := map[string]string{base: "base"}
 	for name, d := range map[string]string{
-		"a comment":       parse(withFolder+"#\n", picture("a", 1), picture("b", 2)),
-		"another picture": parse(withFolder, picture("a", 1), picture("b", 3)),
-		"another key":     parse(withFolder, picture("a", 1), picture("c", 2)),
-		"swapped keys":    parse(withFolder, picture("b", 1), picture("a", 2)),
-		"one picture":     parse(withFolder, picture("a", 1)),
-		"no reference":    parse(minimal),
+		"a comment":     parse(withFolder+"#\n", picture("a", 1), picture("b", 2)),
+		"another image": parse(withFolder, picture("a", 1), picture("b", 3)),
+		"another key":   parse(withFolder, picture("a", 1), picture("c", 2)),
+		"swapped keys":  parse(withFolder, picture("b", 1), picture("a", 2)),
+		"one image":     parse(withFolder, picture("a", 1)),
+		"no reference":  parse(minimal),
 	} {
 		if other, ok := seen[d]; ok {
 			t.Errorf("%s and %s have the same digest", name, other)

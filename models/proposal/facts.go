@@ -15,7 +15,7 @@ type Options struct {
 	Decoder string      // "": as recognised
 	Task    models.Task // "": as recognised
 	Labels  []string    // nil: from the graph's metadata
-	Width   int         // px of the picture input, 0: from the graph
+	Width   int         // px of the image input, 0: from the graph
 	Height  int
 }
 
@@ -24,7 +24,7 @@ type facts struct {
 	model    *onnx.Model
 	options  Options
 	pictures []picture
-	extras   []onnx.Tensor // inputs that are no pictures
+	extras   []onnx.Tensor // inputs that are no images
 	outputs  []onnx.Tensor
 	ultra    ultralytics
 }
@@ -94,7 +94,7 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 	c, h := at, at+1
 	switch {
 	case first && last && t.Shape[at] != t.Shape[at+2]:
-		return p, fmt.Errorf("%w: input %s: axis %d and axis %d could both be the channels: export it for a larger picture", inspection.ErrInvalid, say(t), at, at+2)
+		return p, fmt.Errorf("%w: input %s: axis %d and axis %d could both be the channels: export it for a larger image", inspection.ErrInvalid, say(t), at, at+2)
 	case !first && !last:
 		return p, fmt.Errorf("%w: input %s: no axis has 1, 3, 2, 6 or 9 channels, which frame, reference and difference can fill: export it with the channels fixed", inspection.ErrInvalid, say(t))
 	case !first:

@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// pixels say how a picture becomes a tensor. Fields with an empty path are left out of the manifest.
+// pixels say how an image becomes a tensor. Fields with an empty path are left out of the manifest.
 type pixels struct{ color, sources, resize, interpolation, anchor, pad, scale, mean, std field }
 
 const (
@@ -15,7 +15,7 @@ const (
 	imageNetStd  = "[0.229, 0.224, 0.225]"
 )
 
-// filter is how training shrinks pictures.
+// filter is how training shrinks images.
 type filter struct {
 	name models.Interpolation
 	by   string
@@ -25,7 +25,7 @@ type filter struct {
 //
 //	byOpenCV     Ultralytics and YOLOv5 (LetterBox), YOLOv6 (load_image), YOLOX (preproc), SuperGradients (_rescale_image), mmcv (imresize)
 //	byArea       MMYOLO (YOLOv5KeepRatioResize), and models/training for boards
-//	byPillow     torchvision's Resize of Pillow's pictures, and of tensors with antialias: Ultralytics' classifiers, RT-DETR and D-FINE
+//	byPillow     torchvision's Resize of Pillow's images, and of tensors with antialias: Ultralytics' classifiers, RT-DETR and D-FINE
 //	             of their authors, RF-DETR, anomalib; Pillow's own: SSD of the ONNX model zoo
 //	byTorch      torchvision's detectors (GeneralizedRCNNTransform), without antialias
 //	byTensorFlow the Object Detection API (resize_image, fixed_shape_resizer)
@@ -41,14 +41,14 @@ var (
 func (f filter) field(family string) field {
 	why := f.by + ", " + usual(family)
 	if f.name == models.Linear {
-		why = f.by + ", which leaves pixels out of pictures more than twice as large: antialias does not; " + usual(family)
+		why = f.by + ", which leaves pixels out of images more than twice as large: antialias does not; " + usual(family)
 	}
 	return assumed("interpolation", string(f.name), why)
 }
 
 func usual(family string) string { return "usual for " + family + ", check" }
 
-// letterboxed is what most YOLO exports want: the whole picture in RGB, 0 to 1, on a grey border.
+// letterboxed is what most YOLO exports want: the whole image in RGB, 0 to 1, on a grey border.
 func letterboxed(family string, f filter) pixels {
 	why := usual(family)
 	return pixels{
@@ -105,10 +105,10 @@ func (p picture) fields(x pixels) []field {
 	return fs
 }
 
-// forChannels brings colour and sources together with the number of channels, which three for a picture in colour is
+// forChannels brings colour and sources together with the number of channels, which three for an image in colour is
 // the usual one.
 func (p pixels) forChannels(n int) pixels {
-	const pair = "the graph compares pictures: from frame, reference and difference, in the order of its channels"
+	const pair = "the graph compares images: from frame, reference and difference, in the order of its channels"
 	switch n {
 	case 1:
 		p.color = known("color", string(models.Gray), "from the one channel of the graph's input")

@@ -261,7 +261,7 @@ func (c candidate) sayTensors() string {
 	return sayAll(all)
 }
 
-// constants writes the inputs that are no pictures: those that the family knows, and the others to be stated.
+// constants writes the inputs that are no images: those that the family knows, and the others to be stated.
 func (f *facts) constants(c candidate) []field {
 	var fs []field
 	for _, t := range f.extras {
@@ -288,11 +288,11 @@ func (f *facts) batches(c candidate) field {
 		}
 	}
 	if c.single {
-		return known(path, "[1]", "the number of rows differs from picture to picture")
+		return known(path, "[1]", "the number of rows differs from image to image")
 	}
 	if n := models.LargestBatch(f.model.Metadata); n > 0 {
 		sizes := slices.DeleteFunc([]int{1, 2, 4, 8}, func(size int) bool { return size > n })
-		return known(path, strings.ReplaceAll(fmt.Sprint(sizes), " ", ", "), fmt.Sprintf("metadata batch is %d: with nms=True nothing is found in a picture beyond, though the batch of the graph's input is open", n))
+		return known(path, strings.ReplaceAll(fmt.Sprint(sizes), " ", ", "), fmt.Sprintf("metadata batch is %d: with nms=True nothing is found in an image beyond, though the batch of the graph's input is open", n))
 	}
 	return known(path, "[1, 2, 4, 8]", "the batch of the graph's input is open; whether outputs follow is tried when the model is loaded")
 }
@@ -330,8 +330,8 @@ func (c *candidate) settleBackground(labels int) {
 	}
 }
 
-// askBackground asks which class means nothing. A guess would hide a kind of defect where it is wrong, and only a
-// picture with a known answer tells, so the way to one is named.
+// askBackground asks which class means nothing. A guess would hide a kind of defect where it is wrong, and only an
+// image with a known answer tells, so the way to one is named.
 func (c candidate) askBackground() field {
 	const path = "background"
 	if c.classes == 0 {
@@ -345,7 +345,7 @@ func (c candidate) askBackground() field {
 		names += fmt.Sprintf(" and so on, to class%d", c.classes-1)
 	}
 	return unknown(path, fmt.Sprintf("index, 0 to %d, of the class that means nothing: %s. A wrong one hides a kind of defect, so try it: import again with --force --labels %s, "+
-		"judge a picture of a known defect, and see which class that is; remove it if every class is a label", c.classes-1, c.unlabelled, names))
+		"judge an image of a known defect, and see which class that is; remove it if every class is a label", c.classes-1, c.unlabelled, names))
 }
 
 // misfit says how a number of labels contradicts the class axis; "" where it does not.

@@ -372,10 +372,10 @@ func TestNearMisses(t *testing.T) {
 		{"a map and three more", []onnx.Tensor{out("output", "float32", 1, 1, 64, 64), out("1", "float32", 1, 1, 64, 64), out("2", "float32", 1, 1, 64, 64), out("3", "float32", 1, 1, 64, 64)}, ""},
 		{"YOLO-NAS without a count", []onnx.Tensor{out("pred_boxes", "float32", 1, 100, 4), out("pred_scores", "float32", 1, 100), out("pred_classes", "int64", 1, 100)}, ""},
 		{"a label alone", []onnx.Tensor{out("pred_label", "bool", 1)}, ""},
-		{"a class for each picture", []onnx.Tensor{out("class", "int64", 1, 1)}, ""},
+		{"a class for each image", []onnx.Tensor{out("class", "int64", 1, 1)}, ""},
 		{"rows of five numbers", []onnx.Tensor{out("out", "float32", 1, 300, 5)}, rtdetr},
 		{"rows of four numbers", []onnx.Tensor{out("out", "float32", 1, 300, 4)}, ""},
-		{"integer rows", []onnx.Tensor{out("out", "int64", 1, 300, 6)}, segmentation}, // whose picture they may be
+		{"integer rows", []onnx.Tensor{out("out", "int64", 1, 300, 6)}, segmentation}, // whose image they may be
 		{"no shape", []onnx.Tensor{{Name: "out", Type: "float32"}}, ""},
 		{"a sequence", []onnx.Tensor{{Name: "out", Type: "sequence"}}, ""},
 		{"open rows", []onnx.Tensor{out("a", "float32", 1, -1, -1), out("b", "float32", 1, -1, -1)}, ""},
@@ -429,7 +429,7 @@ func TestMixedReadingsAreAsSureAsTheLesser(t *testing.T) {
 	}
 }
 
-// TestChannels: what three channels are in colour, one is in grey, and others compare pictures.
+// TestChannels: what three channels are in colour, one is in grey, and others compare images.
 func TestChannels(t *testing.T) {
 	boxes, logits := onnx.Tensor{Name: "dets", Type: "float32", Shape: []int64{1, 300, 4}}, onnx.Tensor{Name: "labels", Type: "float32", Shape: []int64{1, 300, 3}}
 	for channels, want := range map[int64]map[string]string{

@@ -34,7 +34,7 @@ func anomalibRule(f *facts) []candidate {
 			c = anomalib1(byName, "the outputs have anomalib 2's names, and scores are raw: it was exported without having been validated", c.tensors...)
 			c.family, c.tensors = "anomalib 2", slices.DeleteFunc(c.tensors, func(t tensor) bool { return t.role == roleLabel || t.role == roleMask })
 			c.pixels = stretched("anomalib 2, which resizes and normalises in the graph", byPillow)
-			c.output[0].Why = "better run engine.test of anomalib, export it again and import that; else {image_threshold: .., pred_scores.min: .., pred_scores.max: .., pixel_threshold: .., anomaly_maps.min: .., anomaly_maps.max: ..} of pictures that you know"
+			c.output[0].Why = "better run engine.test of anomalib, export it again and import that; else {image_threshold: .., pred_scores.min: .., pred_scores.max: .., pixel_threshold: .., anomaly_maps.min: .., anomaly_maps.max: ..} of images that you know"
 			return []candidate{c}
 		}
 		c.family, c.because = "anomalib 2", "the outputs have its names: "+c.sayTensors()
@@ -75,7 +75,7 @@ func anomalib1(rank int, because string, ts ...tensor) candidate {
 	}
 }
 
-// wholeRule reads graphs that answer for the whole picture, or for each of its pixels, by their shapes.
+// wholeRule reads graphs that answer for the whole image, or for each of its pixels, by their shapes.
 func wholeRule(f *facts) []candidate {
 	if len(f.outputs) != 1 {
 		return nil
@@ -83,7 +83,7 @@ func wholeRule(f *facts) []candidate {
 	out := f.outputs[0]
 	switch {
 	case isFloat(out) && len(out.Shape) == 1:
-		return []candidate{anomalib1(byShape, "the only output is a score for each picture, "+say(out), tensor{roleScore, out})}
+		return []candidate{anomalib1(byShape, "the only output is a score for each image, "+say(out), tensor{roleScore, out})}
 	// else rows of what was found
 	case isFloat(out) && len(out.Shape) == 2 && (out.Shape[0] > 0 || f.first().batch == 0):
 		return scoresOfPicture(f, out)
@@ -107,7 +107,7 @@ func wholeRule(f *facts) []candidate {
 func scoresOfPicture(f *facts, out onnx.Tensor) []candidate {
 	c := candidate{
 		rank: byShape, family: "a classifier", decoder: classifier, task: models.TaskClassify, classes: max(out.Shape[1], 0),
-		because: "the only output has one row of scores for each picture, " + say(out),
+		because: "the only output has one row of scores for each image, " + say(out),
 		tensors: []tensor{{models.RoleScores, out}}, pixels: unknownPixels(), output: []field{f.activation(out)},
 	}
 	if u := f.ultra; u.found && u.task == "classify" {
@@ -117,7 +117,7 @@ func scoresOfPicture(f *facts, out onnx.Tensor) []candidate {
 	}
 	cs := []candidate{c}
 	if out.Shape[1] == 1 {
-		cs = append(cs, anomalib1(byShape, "the only score, "+say(out)+", may say how anomalous the picture is", tensor{roleScore, out}))
+		cs = append(cs, anomalib1(byShape, "the only score, "+say(out)+", may say how anomalous the image is", tensor{roleScore, out}))
 	}
 	return cs
 }
@@ -147,7 +147,7 @@ func scoresOfPixels(f *facts, out onnx.Tensor) []candidate {
 }
 
 // everywhere tells the background of models that name it like any class.
-const everywhere = "the one that is found all over a good picture, often the first or the last"
+const everywhere = "the one that is found all over a good image, often the first or the last"
 
 // alone are the operators that make a score of each number by itself.
 var alone = []string{"Sigmoid", "HardSigmoid"}

@@ -102,6 +102,6 @@ func TestReadCOCOFindsTheImages(t *testing.T) {
 	dir := folder(t, "p0.jpg")
 	write(t, filepath.Join(dir, "set.json"), []byte(`{"images":[{"id":1,"file_name":"a/p0.jpg"},{"id":2,"file_name":"b/p0.jpg"}],"categories":[{"id":1,"name":"x"}]}`))
 	if _, err := ReadCOCO(filepath.Join(dir, "set.json")); err == nil || !strings.Contains(err.Error(), "would both be p0.jpg") {
-		t.Errorf("two pictures of one name: got %v", err)
+		t.Errorf("two images of one name: got %v", err)
 	}
 }

@@ -12,7 +12,7 @@ func TestCheckFilesSaysWhatIsWrongBeforeAnythingIsSent(t *testing.T) {
 	for name, size := range map[string][2]int{"scratch/1.png": {8, 4}, "scratch/1_mask.png": {8, 4}, "scratch/2.png": {8, 4}, "scratch/2_mask.png": {4, 8}, "scratch/broken_mask.png": {1, 1}} {
 		write(t, set.Path(name), pngOf(size[0], size[1], make([]byte, size[0]*size[1])))
 	}
-	write(t, set.Path("scratch/3_mask.png"), []byte("no picture"))
+	write(t, set.Path("scratch/3_mask.png"), []byte("no image"))
 	if err := os.Mkdir(set.Path("folder.png"), 0o750); err != nil {
 		t.Fatal(err)
 	}

@@ -146,7 +146,7 @@ func TestPixelFiguresAgreeWithScikitLearnAndScipy(t *testing.T) {
 			}
 			scores := m.Scores(p.Width, p.Height)
 			for k, at := range [...]int{0, len(scores) - 1, p.Height/2*p.Width + p.Width/2} {
-				near(t, fmt.Sprintf("case %d, picture %d: score at %d", i, j, at), scores[at], p.Corner[k], 1e-9)
+				near(t, fmt.Sprintf("case %d, image %d: score at %d", i, j, at), scores[at], p.Corner[k], 1e-9)
 			}
 			mask := make([]bool, len(p.Mask))
 			for k := range mask {

@@ -132,11 +132,11 @@ func TestConfusionCountsEveryImageOnce(t *testing.T) {
 			of := c.Of(i)
 			all, found = all+c.Images(i), found+of.Right
 			if of.Right+of.Missed != c.Images(i) || of.Wrong < 0 {
-				t.Fatalf("class %s: %+v of %d pictures", c.Classes[i], of, c.Images(i))
+				t.Fatalf("class %s: %+v of %d images", c.Classes[i], of, c.Images(i))
 			}
 		}
 		if all != len(truth) || found != right {
-			t.Fatalf("%d pictures and %d right, want %d and %d", all, found, len(truth), right)
+			t.Fatalf("%d images and %d right, want %d and %d", all, found, len(truth), right)
 		}
 		if f := c.MacroF1(); f < 0 || f > 1 || (f == 1) != (right == len(truth)) {
 			t.Fatalf("macro F1 %v with %d of %d right", f, right, len(truth))

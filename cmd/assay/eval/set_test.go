@@ -45,7 +45,7 @@ func TestReadDetectsTheLayout(t *testing.T) {
 			want:  Anomaly, classes: []string{"cut"}, images: []string{"test/cut/0.png cut ground_truth/cut/0_mask.png", "test/good/0.png good "},
 		},
 		{
-			name:  "masks beside pictures",
+			name:  "masks beside images",
 			files: []string{"MT_Break/1.jpg", "MT_Break/1.png", "MT_Free/1.jpg", "MT_Free/1.png"},
 			want:  Anomaly, classes: []string{"MT_Break"}, images: []string{"MT_Break/1.jpg MT_Break MT_Break/1.png", "MT_Free/1.jpg MT_Free "},
 		},
@@ -60,7 +60,7 @@ func TestReadDetectsTheLayout(t *testing.T) {
 			want:  Anomaly, classes: []string{"dent"}, images: []string{"dent/1.jpg dent dent/1_mask.jpg", "dent/2.png dent dent/2_GT.png", "dent/3.jpg dent dent/3_label.png", "good/1.jpg good "},
 		},
 		{
-			name:  "masks named as their pictures, in a folder of their own",
+			name:  "masks named as their images, in a folder of their own",
 			files: []string{"test/good/0.png", "test/cut/0.png", "test/cut/1.png", "ground_truth/cut/0.png", "ground_truth/cut/1_mask.jpg"},
 			want:  Anomaly, classes: []string{"cut"}, images: []string{"test/cut/0.png cut ground_truth/cut/0.png", "test/cut/1.png cut ground_truth/cut/1_mask.jpg", "test/good/0.png good "},
 		},

@@ -22,6 +22,6 @@ output:
   tensors: UNKNOWN # UNKNOWN: {scores: output} for segmentation, {map: output} for anomaly
   normalization: UNKNOWN # UNKNOWN: the values of anomalib's metadata.json: {image_threshold: .., pred_scores.min: .., pred_scores.max: ..}, and with a map pixel_threshold, anomaly_maps.min and anomaly_maps.max for anomaly; remove it for segmentation
   activation: UNKNOWN # UNKNOWN: softmax if one class of many is right, sigmoid if each is decided alone, none if scores lie in 0..1; the graph's last step is Expand for segmentation; remove it for anomaly
-  background: UNKNOWN # UNKNOWN: index of the class that means nothing: the one that is found all over a good picture, often the first or the last; remove it if every class is a label for segmentation; remove it for anomaly
+  background: UNKNOWN # UNKNOWN: index of the class that means nothing: the one that is found all over a good image, often the first or the last; remove it if every class is a label for segmentation; remove it for anomaly
 labels: UNKNOWN # UNKNOWN: the class names in the order of the graph's classes, as in [scratch, dent]; the outputs do not say how many there are for segmentation, [anomaly] for anomaly
 batch_sizes: [1, 2, 4, 8] # known: the batch of the graph's input is open; whether outputs follow is tried when the model is loaded

@@ -17,6 +17,6 @@ inputs:
 output:
   decoder: anomaly # assumed: the outputs have anomalib 2's names, and scores are raw: it was exported without having been validated, check
   tensors: {map: anomaly_map, score: pred_score} # known: from the graph's outputs "anomaly_map" [1,1,64,64], "pred_score" [1,1]
-  normalization: UNKNOWN # UNKNOWN: better run engine.test of anomalib, export it again and import that; else {image_threshold: .., pred_scores.min: .., pred_scores.max: .., pixel_threshold: .., anomaly_maps.min: .., anomaly_maps.max: ..} of pictures that you know
+  normalization: UNKNOWN # UNKNOWN: better run engine.test of anomalib, export it again and import that; else {image_threshold: .., pred_scores.min: .., pred_scores.max: .., pixel_threshold: .., anomaly_maps.min: .., anomaly_maps.max: ..} of images that you know
 labels: [anomaly] # assumed: what is found has one name; recipes use it, choose your own
 batch_sizes: [1, 2, 4, 8] # known: the batch of the graph's input is open; whether outputs follow is tried when the model is loaded

@@ -1,6 +1,6 @@
 # Proposed from another-input.onnx.
 # Recognised as a classifier:
-# the only output has one row of scores for each picture, "output0" [1,3]
+# the only output has one row of scores for each image, "output0" [1,3]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -19,7 +19,7 @@ inputs:
 constants:
   - {name: sensitivity, type: float32, values: UNKNOWN} # UNKNOWN: what each sample gets at the graph's input "sensitivity" [1]
 output:
-  decoder: classifier # assumed: the only output has one row of scores for each picture, "output0" [1,3], check
+  decoder: classifier # assumed: the only output has one row of scores for each image, "output0" [1,3], check
   tensors: {scores: output0} # known: from the graph's outputs "output0" [1,3]
   activation: none # known: the graph's last step is Softmax
 labels: [scratch, dent, it's] # known: from --labels

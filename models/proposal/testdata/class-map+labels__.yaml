@@ -19,6 +19,6 @@ inputs:
 output:
   decoder: segmentation # assumed: the only output is a class for each pixel, "output" [1,64,64], check
   tensors: {labels: output} # known: from the graph's outputs "output" [1,64,64]
-  background: UNKNOWN # UNKNOWN: index of the class that means nothing: the one that is found all over a good picture, often the first or the last; remove it if every class is a label
+  background: UNKNOWN # UNKNOWN: index of the class that means nothing: the one that is found all over a good image, often the first or the last; remove it if every class is a label
 labels: [scratch, dent, it's] # known: from --labels
 batch_sizes: [1] # known: the batch of the graph's input "input" [1,3,64,64] is fixed

@@ -1,6 +1,6 @@
 # Proposed from logits.onnx.
 # Recognised as a classifier:
-# the only output has one row of scores for each picture, "logits" [?,4]
+# the only output has one row of scores for each image, "logits" [?,4]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -17,7 +17,7 @@ inputs:
     mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255
     std: UNKNOWN # UNKNOWN: [1] for none, [0.229, 0.224, 0.225] for ImageNet's after 1/255
 output:
-  decoder: classifier # assumed: the only output has one row of scores for each picture, "logits" [?,4], check
+  decoder: classifier # assumed: the only output has one row of scores for each image, "logits" [?,4], check
   tensors: {scores: logits} # known: from the graph's outputs "logits" [?,4]
   activation: UNKNOWN # UNKNOWN: softmax if one class of many is right, sigmoid if each is decided alone, none if scores lie in 0..1; the graph's last step is Expand
 labels: UNKNOWN # UNKNOWN: 4 class names in the order of the graph's classes, as in [scratch, dent]

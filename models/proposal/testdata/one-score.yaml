@@ -1,7 +1,7 @@
 # Proposed from one-score.onnx.
 # Recognised as classifier or anomaly:
-# the only output has one row of scores for each picture, "score" [1,1]
-# the only score, "score" [1,1], may say how anomalous the picture is
+# the only output has one row of scores for each image, "score" [1,1]
+# the only score, "score" [1,1], may say how anomalous the image is
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -18,7 +18,7 @@ inputs:
     mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255 for classifier; remove it for anomaly
     std: UNKNOWN # UNKNOWN: [1] for none, [0.229, 0.224, 0.225] for ImageNet's after 1/255 for classifier; remove it for anomaly
 output:
-  decoder: UNKNOWN # UNKNOWN: the only output has one row of scores for each picture, "score" [1,1]; or the only score, "score" [1,1], may say how anomalous the picture is: state which with --decoder, or here
+  decoder: UNKNOWN # UNKNOWN: the only output has one row of scores for each image, "score" [1,1]; or the only score, "score" [1,1], may say how anomalous the image is: state which with --decoder, or here
   tensors: UNKNOWN # UNKNOWN: {scores: score} for classifier, {score: score} for anomaly
   normalization: UNKNOWN # UNKNOWN: the values of anomalib's metadata.json: {image_threshold: .., pred_scores.min: .., pred_scores.max: ..}, and with a map pixel_threshold, anomaly_maps.min and anomaly_maps.max for anomaly; remove it for classifier
   activation: UNKNOWN # UNKNOWN: none for classifier; remove it for anomaly

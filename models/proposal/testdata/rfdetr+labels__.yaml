@@ -20,6 +20,6 @@ output:
   decoder: rfdetr # assumed: the outputs are boxes "dets" [1,300,4] and logits "labels" [1,300,4], check
   tensors: {boxes: dets, scores: labels} # known: from the graph's outputs "dets" [1,300,4], "labels" [1,300,4]
   activation: sigmoid # assumed: as RF-DETR's own code does; Frigate takes softmax, check
-  background: UNKNOWN # UNKNOWN: index, 0 to 3, of the class that means nothing: the first where RF-DETR up to 1.4 was trained on category ids from 1, else the last. A wrong one hides a kind of defect, so try it: import again with --force --labels class0,class1,class2,class3, judge a picture of a known defect, and see which class that is; remove it if every class is a label
+  background: UNKNOWN # UNKNOWN: index, 0 to 3, of the class that means nothing: the first where RF-DETR up to 1.4 was trained on category ids from 1, else the last. A wrong one hides a kind of defect, so try it: import again with --force --labels class0,class1,class2,class3, judge an image of a known defect, and see which class that is; remove it if every class is a label
 labels: [scratch, dent, it's] # known: from --labels
 batch_sizes: [1] # known: the batch of the graph's input "input" [1,3,64,64] is fixed

@@ -13,7 +13,7 @@ inputs:
     height: 64 # known: from the graph's input
     color: UNKNOWN # UNKNOWN: rgb for yolov5, bgr for yolox
     resize: letterbox # assumed: usual for YOLOv5, or decoded YOLOX, check
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for YOLOv5, or decoded YOLOX, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for YOLOv5, or decoded YOLOX, check
     anchor: UNKNOWN # UNKNOWN: center for yolov5, top-left for yolox
     pad: 114 # assumed: usual for YOLOv5, or decoded YOLOX, check
     scale: UNKNOWN # UNKNOWN: 0.00392156862745098 for yolov5, 1 for yolox

@@ -21,7 +21,7 @@ output:
   tensors: {scores: scores, boxes: boxes} # known: from the graph's outputs "scores" [1,20,2], "boxes" [1,20,4]
   box_format: UNKNOWN # UNKNOWN: xyxy, yxyx or cxcywh
   box_unit: UNKNOWN # UNKNOWN: normalized (0..1) or pixel
-  background: UNKNOWN # UNKNOWN: index, 0 to 1, of the class that means nothing: the one that is found all over a good picture, often the first or the last. A wrong one hides a kind of defect, so try it: import again with --force --labels class0,class1, judge a picture of a known defect, and see which class that is; remove it if every class is a label
+  background: UNKNOWN # UNKNOWN: index, 0 to 1, of the class that means nothing: the one that is found all over a good image, often the first or the last. A wrong one hides a kind of defect, so try it: import again with --force --labels class0,class1, judge an image of a known defect, and see which class that is; remove it if every class is a label
 labels: [face] # known: from --labels
 nms:
   iou: 0.45 # assumed: the overlap that most YOLO code suppresses at, check

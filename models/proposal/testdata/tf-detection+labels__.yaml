@@ -13,7 +13,7 @@ inputs:
     height: 240 # known: from --input-size; the graph leaves it open
     color: rgb # assumed: usual for TensorFlow's Object Detection API, check
     resize: stretch # assumed: usual for TensorFlow's Object Detection API, check
-    interpolation: linear # assumed: as tf.image.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for TensorFlow's Object Detection API, check
+    interpolation: linear # assumed: as tf.image.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for TensorFlow's Object Detection API, check
 output:
   decoder: detections # assumed: the outputs have its names, check
   tensors: {boxes: detection_boxes, scores: detection_scores, labels: detection_classes, count: num_detections} # known: from the graph's outputs "detection_boxes" [1,100,4], "detection_scores" [1,100], "detection_classes" [1,100], "num_detections" [1]

@@ -12,7 +12,7 @@ inputs:
     height: 64 # known: from the graph's input
     color: rgb # assumed: usual for torchvision, check
     resize: stretch # assumed: usual for torchvision, check
-    interpolation: linear # assumed: as torch.nn.functional.interpolate, which leaves pixels out of pictures more than twice as large: antialias does not; usual for torchvision, check
+    interpolation: linear # assumed: as torch.nn.functional.interpolate, which leaves pixels out of images more than twice as large: antialias does not; usual for torchvision, check
     scale: 0.00392156862745098 # assumed: values of 0..1: it normalises in the graph, check
 output:
   decoder: detections # assumed: the outputs are "boxes" [?,4], "scores" [?], "labels" [?] without a batch axis, check

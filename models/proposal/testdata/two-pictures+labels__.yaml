@@ -1,6 +1,6 @@
 # Proposed from two-pictures.onnx.
 # Recognised as a classifier:
-# the only output has one row of scores for each picture, "output0" [1,3]
+# the only output has one row of scores for each image, "output0" [1,3]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -27,7 +27,7 @@ inputs:
     mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255
     std: UNKNOWN # UNKNOWN: [1] for none, [0.229, 0.224, 0.225] for ImageNet's after 1/255
 output:
-  decoder: classifier # assumed: the only output has one row of scores for each picture, "output0" [1,3], check
+  decoder: classifier # assumed: the only output has one row of scores for each image, "output0" [1,3], check
   tensors: {scores: output0} # known: from the graph's outputs "output0" [1,3]
   activation: none # known: the graph's last step is Softmax
 labels: [scratch, dent, it's] # known: from --labels

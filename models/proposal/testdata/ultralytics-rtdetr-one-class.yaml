@@ -14,7 +14,7 @@ inputs:
     height: 64 # known: from the graph's input
     color: rgb # assumed: usual for Ultralytics RT-DETR, check
     resize: stretch # assumed: usual for Ultralytics RT-DETR, check
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for Ultralytics RT-DETR, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for Ultralytics RT-DETR, check
     scale: 0.00392156862745098 # assumed: values of 0..1, usual for Ultralytics RT-DETR, check
 output:
   decoder: yolo-end2end # known: metadata names lists 3 classes and the output is "output0" [1,300,6], so [N,K,6] with boxes about their middle

@@ -15,7 +15,7 @@ inputs:
     height: 64 # known: from the graph's input
     color: rgb # assumed: usual for Ultralytics, end to end, check
     resize: UNKNOWN # UNKNOWN: letterbox for yolo-end2end, stretch for rtdetr
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for Ultralytics, end to end, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for Ultralytics, end to end, check
     anchor: UNKNOWN # UNKNOWN: center for yolo-end2end; remove it for rtdetr
     pad: UNKNOWN # UNKNOWN: 114 for yolo-end2end; remove it for rtdetr
     scale: 0.00392156862745098 # assumed: values of 0..1, usual for Ultralytics, end to end, check

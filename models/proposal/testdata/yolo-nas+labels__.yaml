@@ -13,7 +13,7 @@ inputs:
     height: 64 # known: from the graph's input
     color: rgb # assumed: usual for YOLO-NAS with the weights of COCO, check
     resize: letterbox # assumed: usual for YOLO-NAS with the weights of COCO, check
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for YOLO-NAS with the weights of COCO, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for YOLO-NAS with the weights of COCO, check
     anchor: center # assumed: usual for YOLO-NAS with the weights of COCO, check; top-left where training had DetectionPaddedRescale
     pad: 114 # assumed: usual for YOLO-NAS with the weights of COCO, check
 output:

@@ -1,6 +1,6 @@
 # Proposed from yolov8-cls.onnx.
 # Recognised as Ultralytics classifier:
-# the only output has one row of scores for each picture, "output0" [1,3]
+# the only output has one row of scores for each image, "output0" [1,3]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -17,7 +17,7 @@ inputs:
     interpolation: antialias # assumed: as Pillow and torchvision, usual for Ultralytics classifier, check
     scale: 0.00392156862745098 # assumed: values of 0..1, usual for Ultralytics classifier, check
 output:
-  decoder: classifier # known: the only output has one row of scores for each picture, "output0" [1,3]
+  decoder: classifier # known: the only output has one row of scores for each image, "output0" [1,3]
   tensors: {scores: output0} # known: from the graph's outputs "output0" [1,3]
   activation: none # known: the graph's last step is Softmax
 labels: [scratch, dent, it's] # known: from metadata names

@@ -14,7 +14,7 @@ inputs:
     height: 64 # known: from metadata imgsz; the graph leaves it open
     color: rgb # assumed: usual for Ultralytics, end to end, check
     resize: letterbox # assumed: usual for Ultralytics, end to end, check
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for Ultralytics, end to end, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for Ultralytics, end to end, check
     anchor: center # assumed: usual for Ultralytics, end to end, check
     pad: 114 # assumed: usual for Ultralytics, end to end, check
     scale: 0.00392156862745098 # assumed: values of 0..1, usual for Ultralytics, end to end, check
@@ -22,4 +22,4 @@ output:
   decoder: yolo-end2end # known: metadata names lists 3 classes and the output is "output0" [?,300,6], so [N,K,6]
   tensors: {output: output0} # known: from the graph's outputs "output0" [?,300,6]
 labels: [scratch, dent, it's] # known: from metadata names
-batch_sizes: [1, 2] # known: metadata batch is 2: with nms=True nothing is found in a picture beyond, though the batch of the graph's input is open
+batch_sizes: [1, 2] # known: metadata batch is 2: with nms=True nothing is found in an image beyond, though the batch of the graph's input is open

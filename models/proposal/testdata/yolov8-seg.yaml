@@ -14,7 +14,7 @@ inputs:
     height: 64 # known: from the graph's input
     color: rgb # assumed: usual for Ultralytics YOLOv8 or later, check
     resize: letterbox # assumed: usual for Ultralytics YOLOv8 or later, check
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for Ultralytics YOLOv8 or later, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for Ultralytics YOLOv8 or later, check
     anchor: center # assumed: usual for Ultralytics YOLOv8 or later, check
     pad: 114 # assumed: usual for Ultralytics YOLOv8 or later, check
     scale: 0.00392156862745098 # assumed: values of 0..1, usual for Ultralytics YOLOv8 or later, check

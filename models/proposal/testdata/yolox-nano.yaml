@@ -12,7 +12,7 @@ inputs:
     height: 416 # known: from the graph's input
     color: bgr # assumed: usual for YOLOX from 0.2 on, check
     resize: letterbox # assumed: usual for YOLOX from 0.2 on, check
-    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of pictures more than twice as large: antialias does not; usual for YOLOX, check
+    interpolation: linear # assumed: as cv2.resize, which leaves pixels out of images more than twice as large: antialias does not; usual for YOLOX, check
     anchor: top-left # assumed: usual for YOLOX from 0.2 on, check
     pad: 114 # assumed: usual for YOLOX from 0.2 on, check
     scale: 1 # assumed: values of 0..255, usual for YOLOX from 0.2 on, check
