@@ -111,6 +111,13 @@ chaos: ## Inject faults into three nodes and their database, and check every yes
 eval: setup ## Measure the models through a node: a table for each of three tasks (INSPECTION_DATA=DIR, EVAL_ONLY=detect)
 	@scripts/eval.sh
 
+.PHONY: eval-taught
+eval-taught: build ## Accuracy and speed of taught models; fails where a bar is missed (ARGS="--sets speed toys --draws 1")
+	@scripts/fine.sh build/eval-taught
+	@test -x build/eval-taught/venv/bin/pip || python3 -m venv build/eval-taught/venv
+	@build/eval-taught/venv/bin/pip install --quiet numpy pillow
+	@build/eval-taught/venv/bin/python models/training/eval_taught.py $(if $(INSPECTION_DATA),--data "$(INSPECTION_DATA)") $(ARGS)
+
 .PHONY: microbench
 microbench: setup ## Run the Go benchmarks (BENCH=regexp, BENCH_COUNT=6), kept for benchstat
 	@scripts/microbench.sh

@@ -14,7 +14,7 @@ import (
 )
 
 // mostPictures is how many good pictures a lesson takes. More would fill the memory and take minutes, for the model
-// remembers 10,000 places however many there are.
+// remembers about 2,000 patches however many there are.
 const mostPictures = 1000
 
 // goodPictures are the pictures that the command names, those of the version before first.

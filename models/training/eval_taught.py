@@ -1,121 +1,189 @@
 #!/usr/bin/env python3
-"""Measure what `assayd teach` learns from 20 good pictures, on products whose truth is known, through a node.
+"""Measure taught models through a node: accuracy and images a second, before and after learning (`make eval-taught`).
 
-    make build && /usr/bin/python3 models/training/eval_taught.py    # the sets of ../shared/data, or --data
-
-For each product and draw 20 pictures are taken at random from the good ones of its training part. The table gives the mean over the draws
-and their range, beside what a thumbnail alone reaches: the distance of a picture of 48x48 px, or of its mean brightness, to the nearest of
-the same 20. Needs Pillow and numpy for the thumbnails (Debian's python3-pil and python3-numpy).
+Each draw teaches from 20 random good training images. "baseline" has the settings from before there were grades.
+The exit status is 1 if a bar is missed. docs/teach.md explains the tables. Needs numpy and Pillow.
 """
 import argparse
+import contextlib
+import hashlib
 import json
 import pathlib
 import random
-import re
-import shutil
-import subprocess
 import sys
-import time
+import tempfile
 
 import numpy as np
-from PIL import Image
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-GOOD = 20
+from taught_node import ASSAYD, ROOT, node, teach
 
-
-def folders(data, out):
-    """Yields name, folder in MVTec AD's form, and its good training pictures."""
-    for name, path in (("toys", data / "teach" / "toys"), ("solar cells", data / "teach" / "solar_mono")):
-        if path.exists():
-            yield name, path, sorted((path / "train" / "good").iterdir())
-    tiles = data / "magnetic_tile"
-    if tiles.exists():
-        if not (out / "tiles" / "recipes").exists():  # written last
-            shutil.rmtree(out / "tiles", ignore_errors=True)
-            subprocess.run([ROOT / "models/training/magnetic_tile.py", "--data", tiles, "--split", "test", "--out", out / "tiles"], check=True, stdout=sys.stderr)
-        yield "magnetic tiles", out / "tiles" / "images", sorted(tiles / line for line in (tiles / "train.txt").read_text().split())
+GOOD, DEFECTS = 20, 10
+GRADES = {"baseline": ["--size=384", "--random-bank=10000"], "standard": [], "fine": ["--grade=fine"]}
+PRODUCTS = ["toys", "solar", "tiles"]
+BOARD_SIDE = 640  # px
 
 
-def auroc(good, bad):
-    """The share of pairs in which the bad one is further off; a tie counts half."""
-    good, bad = np.array(good)[:, None], np.array(bad)[None]
-    return float(((bad > good) + 0.5 * (bad == good)).mean())
+def product(data, name):
+    """Returns the good training images, the good test images and the bad ones."""
+    if name != "tiles":
+        folder = data / "teach" / {"solar": "solar_mono"}.get(name, name)
+        return [sorted((folder / part).iterdir()) for part in ("train/good", "test/good", "test/defect")]
+    folder = data / "magnetic_tile"
+    train, test = (sorted(folder / line for line in (folder / f).read_text().split()) for f in ("train.txt", "test.txt"))
+    return train, [p for p in test if "MT_Free" in p.parts], [p for p in test if "MT_Free" not in p.parts]
 
 
-def thumbnail(taught, folder):
-    """What small pictures or brightness alone reach, the better of the two."""
-    def small(path):
-        return np.asarray(Image.open(path).convert("L").resize((48, 48), Image.BOX), np.float32).ravel()
-
-    memory = np.stack([small(p) for p in taught])
-    far = {True: [], False: []}
-    for path in sorted((folder / "test").glob("*/*")):
-        x = small(path)
-        far[path.parent.name == "good"].append((np.abs(memory - x).mean(1).min(), np.abs(memory.mean(1) - x.mean()).min()))
-    return max(auroc([f[i] for f in far[True]], [f[i] for f in far[False]]) for i in (0, 1))
+def first_version(args, home, grade, good, *flags):
+    """Teaches a model and returns the program that is to serve it."""
+    if grade == "baseline" and args.baseline:
+        teach(home, good, [], assayd=args.baseline)
+        return args.baseline
+    teach(home, good, [*GRADES[grade], f"--set=models.dir={args.out}", *flags])
+    return ASSAYD
 
 
-def node(out):
-    """Starts a node on what was taught, and gives its process and address."""
-    log = open(out / "node.log", "w+")
-    process = subprocess.Popen([ROOT / "bin/assayd", "--set", f"node.data_dir={out / 'data'}", "--set", f"models.dir={out / 'models'}", "--set", f"recipes.dir={out / 'recipes'}",
-                                "--set", "listen.grpc=127.0.0.1:0", "--set", "listen.http=127.0.0.1:0"], stderr=log)
-    while process.poll() is None:
-        time.sleep(0.5)
-        found = re.search(r'msg="node is up".* grpc=(\S+)', (out / "node.log").read_text())
-        if found and subprocess.run([ROOT / "bin/assay", "--addr", found[1], "status"], capture_output=True, check=False).returncode == 0:
-            return process, found[1]
-    sys.exit("the node ended: " + (out / "node.log").read_text()[-2000:])
+def accuracy(args, home, name, grade, draw):
+    train, good, bad = product(args.data, name)
+    with node(home, first_version(args, home, grade, random.Random(draw).sample(train, GOOD))) as client:
+        return {name: client.evaluate(good, bad)}
+
+
+def learning(args, home, _, grade, draw):
+    """Solar cells: learns the false calls among the other training images and, in grade fine, 10 defects."""
+    train, good, bad = product(args.data, "solar")
+    first, defects = random.Random(draw).sample(train, GOOD), random.Random(draw).sample(bad, DEFECTS)
+    others, bad = [p for p in train if p not in first], [p for p in bad if p not in defects]
+    assayd = first_version(args, home, grade, first)
+    with node(home, assayd) as client:
+        before = client.evaluate(good, bad)
+        called = [p for p, a in zip(others, client.stream(others)[0], strict=True) if a["verdict"] != "PASS"]
+    boxes = [(p, [[0, 0, 300, 300]]) for p in defects if grade == "fine"]  # the set has no boxes
+    if called or boxes:
+        teach(home, called, ["--add", *(GRADES[grade][1:] if grade == "baseline" and not args.baseline else [])], boxes, assayd)
+    with node(home, assayd) as client:
+        return {"solar, before learning": before, "solar, after learning": client.evaluate(good, bad)}
+
+
+def missed_boxes(client, layers):
+    """Percent of boxes without a patch above the score that 1 % of the patches outside all boxes exceed."""
+    peaks, others = [], []
+    for answer, (_, boxes) in zip(client.stream([image for image, _ in layers])[0], layers, strict=True):
+        heat = client.heatmap(answer)
+        outside = np.ones(heat.shape, bool)
+        for x1, y1, x2, y2 in np.array(boxes) * len(heat) / BOARD_SIDE:
+            inside = np.s_[int(y1):int(np.ceil(y2)), int(x1):int(np.ceil(x2))]
+            peaks.append(heat[inside].max())
+            outside[inside] = False
+        others.extend(heat[outside])
+    return {"missed": 100 * np.mean(np.array(peaks) <= np.quantile(others, 0.99)), "n": f"{len(peaks)} boxes"}
+
+
+def boards(args, home, _, grade, draw):
+    """One kind of DeepPCB board: 20 templates, then 10 defective layers, tested inside 20 other defective layers."""
+    folder = args.data / "deeppcb"
+    lines = [line for line in (folder / "train.txt").read_text().split() if line.startswith("group20085")]
+    stems = [folder / "PCBData" / line for line in random.Random(draw).sample(lines, GOOD + DEFECTS + 20)]
+    layers = [(pathlib.Path(f"{s}_test.jpg"), np.loadtxt(f"{s.parent}_not/{s.name}.txt", ndmin=2)[:, :4].tolist())
+              for s in stems[GOOD:]]
+    first_version(args, home, grade, [pathlib.Path(f"{s}_temp.png") for s in stems[:GOOD]], "--size=448")
+    with node(home) as client:
+        before = missed_boxes(client, layers[DEFECTS:])
+    teach(home, [], ["--add"], layers[:DEFECTS])
+    with node(home) as client:
+        return {"boards, before learning": before, "boards, after learning": missed_boxes(client, layers[DEFECTS:])}
+
+
+def speed(args, home, *grades):
+    """Images a second: the median of 5 rounds in which the grades take turns, so that other load slows all alike."""
+    train, good, _ = product(args.data, "solar")
+    clients, rates = {}, {grade: [] for grade in grades}
+    with contextlib.ExitStack() as stack:
+        for grade in grades:
+            clients[grade] = stack.enter_context(node(home / grade, first_version(args, home / grade, grade, train[:GOOD])))
+        for start in range(0, 100, 20):
+            for grade, client in clients.items():
+                rates[grade].append(20 / client.stream(good[start:start + 20])[1])
+    return {grade: np.median(of) for grade, of in rates.items()}
+
+
+def cached(args, measure, *key):
+    file = args.results / ("-".join(map(str, key)) + ".json")
+    if not file.exists() and not args.report:
+        print("measuring", *key, file=sys.stderr)
+        with tempfile.TemporaryDirectory() as home:
+            file.write_text(json.dumps(measure(args, pathlib.Path(home), *key)))
+    return json.loads(file.read_text()) if file.exists() else {}
+
+
+def print_tables(rows, rates):
+    print("| set | grade | draws | first draw tests | image AUROC | false calls, % | missed, % |\n" + "|---" * 7 + "|")
+    for (name, grade), by_draw in rows.items():
+        draws = list(by_draw.values())
+        means = [f"{np.mean([d[k] for d in draws]):.1f}" if k in draws[0] else "" for k in ("auroc", "called", "missed")]
+        print(f"| {name} | {grade} | {len(draws)} | {draws[0]['n']} | " + " | ".join(means) + " |")
+    print("\n| grade | images a second |\n|---|---|")
+    for grade, rate in rates.items():
+        print(f"| {grade} | {rate:.1f} |")
+
+
+def check_bars(rows, rates):
+    """Prints each bar and returns whether one was missed."""
+    def of(name, grade, key="auroc"):
+        return [d[key] for d in rows.get((name, grade), {}).values()]
+
+    def gain(name, grade):
+        new, old = rows.get((name, grade), {}), rows.get((name, "baseline"), {})
+        return [new[draw]["auroc"] - old[draw]["auroc"] for draw in new if draw in old]
+
+    def ratio(a, b):
+        return [rates[a] / rates[b]] if a in rates and b in rates else []
+
+    print("\n| bar | wanted | measured | result |\n|---|---|---|---|")
+    missed = False
+    for name, values, sign, bar in [
+        ("standard: speed over baseline", ratio("standard", "baseline"), ">=", 2.2),
+        *((f"standard: {p}, AUROC minus baseline", gain(p, "standard"), ">=", -0.5) for p in PRODUCTS),
+        ("fine: time over baseline", ratio("baseline", "fine"), "<=", 3),
+        ("fine: toys, AUROC", of("toys", "fine"), ">=", 99.5),
+        ("fine: tiles, AUROC", of("tiles", "fine"), ">=", 91),
+        ("fine: solar, AUROC minus baseline", gain("solar", "fine"), ">=", -0.7),
+        ("fine: solar after learning, AUROC", of("solar, after learning", "fine"), ">=", 97),
+        ("fine: boards after learning, % missed", of("boards, after learning", "fine", "missed"), "<=", 15),
+    ]:
+        result = "| not measured"
+        if values:
+            met = np.mean(values) >= bar if sign == ">=" else np.mean(values) <= bar
+            result, missed = f"{np.mean(values):.2f} | {'met' if met else 'MISSED'}", missed or not met
+        print(f"| {name} | {sign} {bar} | {result} |")
+    return missed
 
 
 def main():
+    measures = {**dict.fromkeys(PRODUCTS, accuracy), "learning": learning, "boards": boards}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared" / "data")
+    parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared/data")
+    parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/eval-taught",
+                        help="folder with dinov2-small.onnx; results are kept there for each build, so a run can resume")
+    parser.add_argument("--sets", nargs="+", choices=[*measures, "speed"], default=[*measures, "speed"])
+    parser.add_argument("--grades", nargs="+", choices=GRADES, default=list(GRADES))
     parser.add_argument("--draws", type=int, default=3)
-    parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build" / "eval-taught", help="folder for the models and reports; what is measured there is not measured again")
+    parser.add_argument("--baseline", type=pathlib.Path, help="an older assayd to use as the baseline")
+    parser.add_argument("--report", action="store_true", help="print the kept results and measure nothing")
     args = parser.parse_args()
-    out = args.out.resolve()
-    out.mkdir(parents=True, exist_ok=True)
-    jobs = []
-    for name, folder, good in folders(args.data, out):
-        for draw in range(args.draws):
-            taught, recipe = random.Random(draw).sample(good, GOOD), f"{name.replace(' ', '-')}-{draw}"
-            jobs.append((name, folder, recipe, taught))
-            if (out / "models" / recipe).exists():
-                continue
-            shutil.rmtree(out / recipe, ignore_errors=True)
-            (out / recipe).mkdir()
-            for i, path in enumerate(taught):
-                shutil.copy(path, out / recipe / f"{i:02}{path.suffix}")
-            subprocess.run([ROOT / "bin/assayd", "teach", "--name", recipe, "--models", out / "models", "--recipes", out / "recipes", out / recipe], check=True, stdout=subprocess.DEVNULL)
-    if not jobs:
-        sys.exit(f"no set is in {args.data}")
-    left = [job for job in jobs if not (out / f"{job[2]}.json").exists()]
-    if left:
-        measure(out, left)
-    print("| product | image AUROC | thumbnail | good ones called | defects missed |\n|---|---|---|---|---|")
-    for product in dict.fromkeys(job[0] for job in jobs):
-        draws = [(json.loads((out / f"{recipe}.json").read_text()), thumbnail(taught, folder)) for name, folder, recipe, taught in jobs if name == product]
-        of = {
-            "auroc": [100 * r["all"]["image_auroc"] for r, _ in draws],
-            "thumbnail": [100 * t for _, t in draws],
-            "called": [100 * r["normal"]["called"] / r["normal"]["pictures"] for r, _ in draws],
-            "missed": [100 - 100 * r["all"]["called"] / r["all"]["pictures"] for r, _ in draws],
-        }
-        print(f"| {product} | " + " | ".join(f"{sum(v) / len(v):.1f} ({min(v):.1f} to {max(v):.1f})" for v in of.values()) + " |")
-
-
-def measure(out, jobs):
-    """Writes the report of each job, by `assay eval`."""
-    process, addr = node(out)
-    try:
-        for _, folder, recipe, _ in jobs:
-            report = out / f"{recipe}.json"
-            subprocess.run([ROOT / "bin/assay", "--addr", addr, "eval", "-r", recipe, "--report-at", "0.1", "--report", report, folder], check=True, stdout=sys.stderr)
-    finally:
-        process.terminate()
-        process.wait()
+    if not args.data.is_dir():
+        sys.exit(f"{args.data} does not exist: name the folder of the sets with --data")
+    if "fine" in args.grades and not (args.out / "dinov2-small.onnx").exists():
+        sys.exit(f"the backbone of grade fine is missing: run make fine MODELS={args.out}")
+    args.results = args.out / hashlib.sha256(ASSAYD.read_bytes() + f"{args.data} {args.baseline}".encode()).hexdigest()[:12]
+    args.results.mkdir(parents=True, exist_ok=True)
+    rates, rows = cached(args, speed, *args.grades) if "speed" in args.sets else {}, {}
+    jobs = [(s, g) for s in args.sets if s in measures for g in args.grades if s != "boards" or g == "fine"]
+    for draw in range(args.draws):
+        for name, grade in jobs:
+            for row, figures in cached(args, measures[name], name, grade, draw).items():
+                rows.setdefault((row, grade), {})[draw] = figures
+    print_tables(rows, rates)
+    sys.exit(int(check_bars(rows, rates)))
 
 
 if __name__ == "__main__":

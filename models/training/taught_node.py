@@ -1,0 +1,95 @@
+"""Runs `assayd teach` and a node for eval_taught.py. A home is a folder with models/ and recipes/."""
+import contextlib
+import io
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+
+import numpy as np
+from PIL import Image
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ASSAYD = ROOT / "bin/assayd"
+
+
+def run(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def copy(images, folder):
+    """Copies images into a folder, named so that they keep their order."""
+    folder.mkdir(parents=True, exist_ok=True)
+    return [shutil.copyfile(path, folder / f"{i:03}{path.suffix}") for i, path in enumerate(images)]
+
+
+def teach(home, good, flags, defects=(), assayd=ASSAYD):
+    """Makes the next version. defects are pairs of an image and its boxes, [x1, y1, x2, y2] in px."""
+    with tempfile.TemporaryDirectory() as temp:
+        if defects:
+            coco = pathlib.Path(temp) / "defects/coco.json"
+            files = copy([image for image, _ in defects], coco.parent)
+            boxes = [(i, box) for i, (_, of) in enumerate(defects, 1) for box in of]
+            coco.write_text(json.dumps({
+                "images": [{"id": i, "file_name": file.name} for i, file in enumerate(files, 1)],
+                "categories": [{"id": 1, "name": "defect"}],
+                "annotations": [{"id": k, "image_id": i, "category_id": 1, "bbox": [x1, y1, x2 - x1, y2 - y1]}
+                                for k, (i, (x1, y1, x2, y2)) in enumerate(boxes, 1)]}))
+            flags = [*flags, "--defects", coco]
+        run(assayd, "teach", "--name", "part", "--models", home / "models", "--recipes", home / "recipes",
+            *flags, *copy(good, pathlib.Path(temp)))
+
+
+class Client:
+    def __init__(self, log):
+        self.grpc, self.http = (re.search(rf'msg="node is up".* {key}=(\S+)', log)[1] for key in ("grpc", "http"))
+
+    def stream(self, images):
+        """Returns the answer to each image, and the seconds that all took."""
+        with tempfile.TemporaryDirectory() as temp:
+            copy(images, pathlib.Path(temp))
+            out = run(ROOT / "bin/assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp)
+        *answers, total = map(json.loads, out.splitlines())
+        return sorted(answers, key=lambda a: a["serial"]), total["summary"]["seconds"]
+
+    def evaluate(self, good, bad):
+        """Returns image AUROC, false calls and missed defects in percent, by `assay eval`."""
+        with tempfile.TemporaryDirectory() as name:
+            temp = pathlib.Path(name)
+            copy(good, temp / "test/good")
+            copy(bad, temp / "test/defect")
+            run(ROOT / "bin/assay", "--addr", self.grpc, "eval", "-r", "part", "--wait", "10m", "--report", temp / "r.json", temp)
+            r = json.loads((temp / "r.json").read_text())
+        return {"auroc": 100 * r["all"]["image_auroc"], "called": 100 * r["normal"]["called"] / len(good),
+                "missed": 100 - 100 * r["all"]["called"] / len(bad), "n": f"{len(good)} good, {len(bad)} bad"}
+
+    def heatmap(self, answer):
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://{self.http}/v1/results/{answer['result_id']}/heatmap") as r:
+            low, high = float(r.headers["X-Heatmap-Low"]), float(r.headers["X-Heatmap-High"])
+            return low + (high - low) / 255 * np.asarray(Image.open(io.BytesIO(r.read())), float)
+
+
+@contextlib.contextmanager
+def node(home, assayd=ASSAYD):
+    """Runs a fresh node with one inference thread on the newest version."""
+    with tempfile.TemporaryDirectory() as data, open(home / "node.log", "w") as log:
+        settings = [f"node.data_dir={data}", f"models.dir={home}/models", f"recipes.dir={home}/recipes",
+                    "listen.grpc=127.0.0.1:0", "listen.http=127.0.0.1:0", "inference.threads=1"]
+        process = subprocess.Popen([assayd, *(f"--set={s}" for s in settings)], stderr=log)
+        try:
+            text, deadline = "", time.monotonic() + 600
+            while "node is up" not in text or "in force" not in text:
+                if process.poll() is not None or time.monotonic() > deadline:
+                    sys.exit("the node did not start: " + text[-2000:])
+                time.sleep(0.2)
+                text = (home / "node.log").read_text()
+            yield Client(text)
+        finally:
+            process.terminate()
+            process.wait()
