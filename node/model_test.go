@@ -162,7 +162,7 @@ func TestABrokenModelIsNamedAndTheNodeStaysUp(t *testing.T) {
 		{"half a file", graph[:len(graph)/2], manifest, []string{"model pcb-own@1"}},
 		{"an empty file", nil, manifest, []string{"pcb-own"}},
 		{"another width", graph, replaced("width: 640", "width: 320"), []string{"inputs[0].width", "320", "640"}},
-		{"another input", graph, replaced("name: images", "name: images"), []string{"inputs[0].name", "pictures", "images"}},
+		{"another input", graph, replaced("name: images", "name: pictures"), []string{"inputs[0].name", "pictures", "images"}},
 		{"a label too few", graph, replaced(", pin-hole]", "]"), []string{"labels", "5", "6"}},
 		{"an output that is not there", graph, replaced("boxes: boxes", "boxes: rectangles"), []string{"output.tensors", "rectangles", "boxes"}},
 		{"no manifest to be read", graph, []byte("task: detec\n"), []string{"model.yaml", "task"}},

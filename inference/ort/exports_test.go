@@ -171,9 +171,9 @@ func TestWhoTakesBatches(t *testing.T) {
 		{"columns-merged", "[1, 2, 4]", []int{1}, `output "output" of a batch of 2 has shape [1 6 4]`},
 		{"columns-stuck", "[1, 4]", []int{1}, "a batch of 2 does not run ("},
 		{"columns-stuck", "[1]", []int{1}, ""},
-		{"columns-of-the-first", "[4]", []int{1}, `batch_sizes 4: output "output" of a batch of 2 is not the same for both samples when they are the same picture`},
+		{"columns-of-the-first", "[4]", []int{1}, `batch_sizes 4: output "output" of a batch of 2 is not the same for both samples when they are the same image`},
 		{"columns-of-the-first", "[1, 2, 4]", []int{1}, "is not the same for both samples"},
-		{"columns-by-the-batch", "[1, 2]", []int{1}, `output "output" of a picture is not the same in a batch of 2 as alone`},
+		{"columns-by-the-batch", "[1, 2]", []int{1}, `output "output" of an image is not the same in a batch of 2 as alone`},
 		{"columns-of-one-scale", "[1, 2]", []int{1}, "batch_sizes 1 2: one scale is made for all images of a batch (DynamicQuantizeLinear)"},
 		{"columns-of-one-scale", "[1]", []int{1}, ""},
 	} {
@@ -259,7 +259,7 @@ func TestUnlike(t *testing.T) {
 		"another number":     {both, found(1, a, []float32{0}, []float32{0.9}), ""},
 		"alone it fails":     {both, nil, ""},
 		"nothing found":      {found(2, nil, nil, nil), found(1, nil, nil, nil), ""},
-		"others alone":       {both, found(1, slices.Concat(b, b), []float32{0, 1}, []float32{0.9, 0.9}), `output "boxes" of a picture is not the same in a batch of 2 as alone`},
+		"others alone":       {both, found(1, slices.Concat(b, b), []float32{0, 1}, []float32{0.9, 0.9}), `output "boxes" of an image is not the same in a batch of 2 as alone`},
 		"none in the second": {found(2, slices.Concat(a, b, none, none), []float32{0, 1, 0, 0}, []float32{0.9, 0.9, 0, 0}), nil, `output "boxes" of a batch of 2 is not the same for both`},
 		"labels differ":      {found(2, slices.Concat(a, b, a, b), []float32{0, 1, 1, 1}, []float32{0.9, 0.9, 0.9, 0.9}), nil, `output "labels"`},
 	} {
