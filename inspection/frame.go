@@ -125,6 +125,10 @@ type Frame struct {
 	Budget     time.Duration // time from receipt until the verdict must be out; 0 means the recipe's
 	Simulated  bool          // eval, replay, benchmark: recorded apart
 	Image      Image
+
+	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node checks
+	// it against the recipe, and does not record it.
+	Segments uint32 `json:"-"`
 }
 
 // ReferenceKey returns the key of the template to compare with.

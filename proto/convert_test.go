@@ -154,7 +154,7 @@ func TestRoundTrips(t *testing.T) {
 	t.Run("Result", func(t *testing.T) {
 		roundTrip(t, func(r *inspection.Result) {
 			i := &r.Image
-			r.Frame.Age, r.Frame.Capture = 0, inspection.Capture{}
+			r.Frame.Segments, r.Frame.Age, r.Frame.Capture = 0, 0, inspection.Capture{}
 			i.Ref, i.Node = "", ""
 			r.Frame.Image = inspection.Image{Format: i.Format, PixelFormat: i.PixelFormat, Width: i.Width, Height: i.Height, Stride: i.Stride}
 		}, func(r inspection.Result) inspection.Result { return proto.ToResult(wire(proto.FromResult(r))) })

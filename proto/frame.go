@@ -41,6 +41,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Encoder:     f.Encoder,
 		Budget:      FromDuration(f.Budget),
 		Simulated:   f.Simulated,
+		Segments:    f.Segments,
 		Format:      FromImageFormat(f.Image.Format),
 		PixelFormat: uint32(f.Image.PixelFormat),
 		Width:       fromSize(f.Image.Width),
@@ -69,6 +70,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		Age:        ToDuration(h.GetAge()),
 		Budget:     toBudget(h.GetBudget()),
 		Simulated:  h.GetSimulated(),
+		Segments:   h.GetSegments(),
 		Image: inspection.Image{
 			Format:      ToImageFormat(h.GetFormat()),
 			PixelFormat: inspection.PixelFormat(h.GetPixelFormat()),

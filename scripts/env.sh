@@ -8,9 +8,9 @@
 ASSAY_ROOT="$(cd "$(dirname "${BASH_SOURCE[0]:-$0}")/.." && pwd)"
 export ASSAY_ROOT
 
-# gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core, and video input. No VCS stamp: the
+# gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core alone. No VCS stamp: the
 # version comes in by -ldflags, and a stamp would make a build depend on who owns the checkout.
-export GOFLAGS="-buildvcs=false -tags=gocv_specific_modules,gocv_videoio"
+export GOFLAGS="-buildvcs=false -tags=gocv_specific_modules"
 
 # The ONNX Runtime that scripts/setup.sh installs. It is loaded while running, nothing links against it, and a value
 # that is already set wins.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -184,6 +185,9 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	if err != nil && job.Recipe == nil && !errors.Is(err, inspection.ErrUnknownRecipe) {
 		return job, fmt.Errorf("resolve recipe %q: %w", f.Recipe, err)
 	}
+	if err := checkSegments(f, job.Recipe); err != nil {
+		return job, err
+	}
 	stated := f.View
 	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
 		f.View = views[0]
@@ -242,4 +246,17 @@ func (s *Server) refusal(key inspection.FrameKey, recipe *inspection.Recipe, err
 	}
 	effect := inspection.Effect{Verdict: j.Verdict, Source: j.Source, Reason: j.Reason}
 	return inspection.Answer{ID: key.ID(), Key: key, Verdict: j.Verdict, Effect: effect, Judgement: j}
+}
+
+// checkSegments refuses a segment of a cut image unless the recipe requires all segments. Otherwise the first good
+// segment would complete the part, and the interlock would pass it before the others are judged.
+func checkSegments(f *inspection.Frame, recipe *inspection.Recipe) error {
+	prefix := strings.TrimRight(f.View, "0123456789")
+	for i := uint32(1); recipe != nil && i <= f.Segments; i++ {
+		if !slices.Contains(recipe.Views, fmt.Sprint(prefix, i)) {
+			return fmt.Errorf("%w: the image is cut into %d views, and recipe %s does not require all: "+
+				"list %s1 to %s%d in its views", inspection.ErrInvalid, f.Segments, recipe.Name, prefix, prefix, f.Segments)
+		}
+	}
+	return nil
 }

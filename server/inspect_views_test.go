@@ -35,3 +35,24 @@ func TestCamerasThatStateNoViewConflictWhateverTheirRecipes(t *testing.T) {
 		}
 	}
 }
+
+type twoSegments struct{ server.Catalog }
+
+func (c twoSegments) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {
+	r, model, err := c.Catalog.Resolve(name)
+	r.Views = []string{"top-1", "top-2"}
+	return r, model, err
+}
+
+func TestASegmentIsRefusedUnlessItsRecipeRequiresAll(t *testing.T) {
+	d := openWith(t, nil, func(d *server.Deps) { d.Catalog = twoSegments{d.Catalog} })
+	c := d.dial(t, "line-scan")
+	for segments, want := range map[uint32]bool{0: true, 2: true, 3: false} {
+		c.frame(uint64(segments+1), []byte("\xff\xd8\xff"), func(h *assayv1.FrameHeader) {
+			h.Recipe, h.View, h.Segments = "pcb", "top-1", segments
+		})
+		if a := c.answer(); a.GetRecorded() != want || !want && a.GetVerdict() == assayv1.Verdict_VERDICT_PASS {
+			t.Errorf("%d segments: got %v, want it accepted: %v", segments, a, want)
+		}
+	}
+}

@@ -171,7 +171,7 @@ func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
 		return nil
 	}
 	return c.inspect(ctx, s, inspection.Frame{
-		Image: frame.Image, Simulated: true, Budget: c.Wait, Recipe: frame.Recipe,
+		Image: frame.Image, Simulated: true, Budget: c.Wait, Recipe: frame.Recipe, Segments: frame.Segments,
 		View: cmp.Or(frame.View, c.cam.View), Reference: cmp.Or(frame.Reference, c.cam.Reference),
 	})
 }

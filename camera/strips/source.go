@@ -40,7 +40,6 @@ type Source struct {
 	cause    error       // of the last loss
 	causeEnd int64       // the line at which that loss ended
 	parts    int
-	warned   bool
 	ready    []result
 	end      error // what Next returns once ready is empty
 }

@@ -62,7 +62,7 @@ func (s *Source) emit(p *part, why error) {
 	views := ceilDiv(length-overlap, max(limit-overlap, 1))
 	height := ceilDiv(length-overlap, views) + overlap
 	shot.Frame.RunID = cmp.Or(shot.Frame.RunID, rand.Text()) // the node joins the views by it
-	var names []string
+	shot.Frame.Segments = uint32(views)
 	for i := range views {
 		view, from, suffix := shot, p.from+i*(length-height)/(views-1), fmt.Sprintf("-%d", i+1)
 		view.Name += suffix
@@ -71,11 +71,7 @@ func (s *Source) emit(p *part, why error) {
 			view.Frame.Reference += suffix
 		}
 		view.Frame.Encoder, view.Frame.Image = s.position(from), s.image(from, height)
-		s.ready, names = append(s.ready, result{shot: view}), append(names, view.Frame.View)
-	}
-	if !s.warned {
-		s.warned = true
-		s.log.Warn("parts are sent as several views: the recipe must list them all, or one view completes a part", "views", names)
+		s.ready = append(s.ready, result{shot: view})
 	}
 }
 

@@ -58,7 +58,7 @@ func build(pattern string, tags []string) (string, error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", dir, err)
 	}
-	tags = append([]string{"gocv_specific_modules", "gocv_videoio"}, tags...)
+	tags = append([]string{"gocv_specific_modules"}, tags...)
 	// Debug information takes most of the link time, and stack traces do not need it.
 	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-tags", strings.Join(tags, ","), "-o", dir, "./"+pattern)
 	cmd.Dir = root
