@@ -126,8 +126,8 @@ type Frame struct {
 	Simulated  bool          // eval, replay, benchmark: recorded apart
 	Image      Image
 
-	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node checks
-	// it against the recipe, and does not record it.
+	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node
+	// checks it against the recipe, and does not record it.
 	Segments uint32 `json:"-"`
 }
 

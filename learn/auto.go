@@ -36,8 +36,8 @@ func (s *Service) lastAttempt(p product) attempt {
 	return attempt{base: p.model.Ref}
 }
 
-// LearnAutomatically makes one pass over the products whose recipes all say learn: auto. What keeps a version from being
-// activated is logged, and shown in inspection.Product.LastAuto.
+// LearnAutomatically makes one pass over the products whose recipes all say learn: auto. What keeps a version from
+// being activated is logged, and shown in inspection.Product.LastAuto.
 func (s *Service) LearnAutomatically(ctx context.Context) {
 	for _, p := range s.products() {
 		name := p.model.Ref.Name

@@ -14,8 +14,8 @@ import (
 const maxConsidered = 8000
 
 // Learn trains a candidate from a product's decisions and compares it with the active version. A candidate that wins
-// is stored, and replaces an earlier proposal. Nothing is activated. Errors wrap inspection.ErrUnknownModel, ErrRefused,
-// or ErrNotReady if an image or the database cannot be reached.
+// is stored, and replaces an earlier proposal. Nothing is activated. Errors wrap inspection.ErrUnknownModel,
+// ErrRefused, or ErrNotReady if an image or the database cannot be reached.
 func (s *Service) Learn(ctx context.Context, name, by string) (inspection.LearningReport, error) {
 	done, err := s.takeTurn(ctx)
 	if err != nil {

@@ -115,7 +115,8 @@ func TestAnIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 	l := startLine(t, nil)
 	jobs := assayv1.NewJobServiceClient(l.Conn())
 	must(jobs.SetJob(t.Context(), &assayv1.SetJobRequest{Line: "l", Station: "s", Lot: "7", By: "mes"}))
-	recipe := must(l.create(goodCovers(8), "ignore=208,120,272,184", "line=l", "station=s")).GetRecipe() // around the stamp
+	// around the stamp
+	recipe := must(l.create(goodCovers(8), "ignore=208,120,272,184", "line=l", "station=s")).GetRecipe()
 	score := func(kind parts.Defect) float64 { return l.inspect(100, kind).Judgement.Defects[0].Score }
 	if plain, stamped := score(parts.Good), score(parts.Stamped); math.Abs(plain-stamped) > 0.01 {
 		t.Errorf("a cover scores %v, and %v with a stamp in the region", plain, stamped)
