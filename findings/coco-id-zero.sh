@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # version:  pycocotools 2.0.11
 # expected: defects that were all found exactly give an average precision of 1, whatever number the first annotation has
-# seen:     1 where the annotations are numbered from 1, 0.56 for the same four numbered from 0: the one with id 0 counts as missed
+# seen:     1 where the annotations are numbered from 1, 0.56 for the same four numbered from 0: the one with id 0
+#           counts as missed
 # follows:  a good model looks bad, the more so the smaller the set. Number annotations from 1.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # version:  grpcio 1.86.1
 # expected: a client gets the code with which the server refused, however long the text beside it
-# seen:     the server's code up to 8 KiB of text, RESOURCE_EXHAUSTED from 16 KiB on, in between one of the two by chance. A byte
+# seen:     the server's code up to 8 KiB of text, RESOURCE_EXHAUSTED from 16 KiB on, in between one of the two by
+#           chance. A byte
 #           outside ASCII counts three times
-# follows:  a refusal for good looks like an overload, and the client tries again. Cut the text, at the server, to 2 KiB.
+# follows:  a refusal for good looks like an overload, and the client tries again. Cut the text, at the server, to 2
+#           KiB.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # version:  pylibdmtx 0.1.10 with libdmtx 0.7.7 of Debian 12, zxing-cpp 3.2.1
 # expected: two decoders read the same lot and serial number out of one GS1 DataMatrix
-# seen:     pylibdmtx drops the separator after the lot, so that lot and serial number run together; zxing-cpp adds brackets by default
-# follows:  parts are filed under a lot that does not exist. Read the bytes of zxing-cpp, and split them at the separator 0x1D.
+# seen:     pylibdmtx drops the separator after the lot, so that lot and serial number run together; zxing-cpp adds
+#           brackets by default
+# follows:  parts are filed under a lot that does not exist. Read the bytes of zxing-cpp, and split them at the
+#           separator 0x1D.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -2,7 +2,8 @@
 # version:  klarfrs 0.2.1
 # expected: two readers of one KLARF 1.2 file find the same two defects at the same places of the die
 # seen:     klarfrs takes y for x, and the die's column for y, and reads the summary below the list as more defects
-# follows:  a review microscope looks where nothing is, and the density of defects is too high. klarf-reader 0.4.3 is right.
+# follows:  a review microscope looks where nothing is, and the density of defects is too high. klarf-reader 0.4.3 is
+#           right.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # version:  label-studio-sdk 2.1.2
 # expected: the exports of Label Studio agree on the place of a scratch that was marked by a box and then turned upright
-# seen:     three places: YOLO has the box as it lay before, COCO has it twice as wide and half as long; YOLO_OBB alone is right
+# seen:     three places: YOLO has the box as it lay before, COCO has it twice as wide and half as long; YOLO_OBB
+#           alone is right
 # follows:  a model learns scratches where there are none. Export YOLO_OBB, or mark slanted defects by polygons.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # version:  github.com/hashicorp/memberlist v0.7.0
 # expected: a queue holds the newest broadcast of each of two senders
-# seen:     one takes the other's place when both are of one length. The first sender's is never sent, and its Finished is never called
-# follows:  keep one in the queue that is too long to be sent: the queue counts its messages anew whenever it becomes empty, and a message that
+# seen:     one takes the other's place when both are of one length. The first sender's is never sent, and its
+#           Finished is never called
+# follows:  keep one in the queue that is too long to be sent: the queue counts its messages anew whenever it becomes
+#           empty, and a message that
 #           replaces the only one empties it for a moment
 set -euo pipefail
 dir=$(mktemp -d); trap 'chmod -R u+w "$dir"; rm -rf "$dir"' EXIT; cd "$dir"

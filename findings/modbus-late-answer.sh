@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # version:  uModbus 1.0.4 (Python), github.com/goburrow/modbus v0.1.0 (Go)
 # expected: after one answer that came too late, the next request is answered as before
-# seen:     uModbus takes the late answer for that of the next request, and so on for ever: each register has the value of the one before.
+# seen:     uModbus takes the late answer for that of the next request, and so on for ever: each register has the
+#           value of the one before.
 #           goburrow/modbus notices it, and refuses every answer from then on
-# follows:  one slow moment of a PLC gives each part the data of another, or stops the line. Connect anew after each time-out.
+# follows:  one slow moment of a PLC gives each part the data of another, or stops the line. Connect anew after each
+#           time-out.
 set -euo pipefail
 dir=$(mktemp -d); trap 'kill "${plc:-}" 2>/dev/null; chmod -R u+w "$dir"; rm -rf "$dir"' EXIT; cd "$dir"
 

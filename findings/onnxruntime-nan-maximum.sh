@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # version:  onnxruntime 1.24.3 on x86-64
 # expected: the maximum of a heatmap with a NaN is NaN, as ONNX's own reference says
-# seen:     NaN only where it stands first; else it is left out, at times together with a neighbour: the true maximum is lost
-# follows:  a model that takes its score from a broken heatmap gives a score like any other. Look for NaN in the heatmap itself.
+# seen:     NaN only where it stands first; else it is left out, at times together with a neighbour: the true maximum
+#           is lost
+# follows:  a model that takes its score from a broken heatmap gives a score like any other. Look for NaN in the
+#           heatmap itself.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -2,7 +2,8 @@
 # version:  opencv-python-headless 5.1.0.95; files written by tifffile 2026.3.3
 # expected: a TIFF that says "zero is white" is read the same with each flag
 # seen:     with 8 bits it is; with 16 bits IMREAD_UNCHANGED gives the negative of what IMREAD_GRAYSCALE gives
-# follows:  dark defects become bright ones as soon as a camera writes 16 bits. Look at the tag before you choose the flag.
+# follows:  dark defects become bright ones as soon as a camera writes 16 bits. Look at the tag before you choose the
+#           flag.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

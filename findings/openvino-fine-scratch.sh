@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # version:  openvino 2026.5.1, beside onnxruntime 1.24.3
 # expected: a graph that shrinks its picture itself, with antialias=1, sees the same in OpenVINO as in ONNX Runtime
-# seen:     a scratch one pixel wide is there in ONNX Runtime and gone in OpenVINO, which leaves antialias out without a word
-# follows:  fine defects are missed after a change of runtime alone. Shrink pictures before the graph, or by an AveragePool in it.
+# seen:     a scratch one pixel wide is there in ONNX Runtime and gone in OpenVINO, which leaves antialias out without
+#           a word
+# follows:  fine defects are missed after a change of runtime alone. Shrink pictures before the graph, or by an
+#           AveragePool in it.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -2,7 +2,8 @@
 # version:  paho-mqtt 2.2.0
 # expected: a message whose publish returned "not connected" was not sent and will not be
 # seen:     with QoS 1 the client keeps it and sends it after the next connect
-# follows:  a program that tries again on this error reports a part twice. Count a publish with QoS 1 as taken, whatever it returns.
+# follows:  a program that tries again on this error reports a part twice. Count a publish with QoS 1 as taken,
+#           whatever it returns.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # version:  opencv-python-headless 5.1.0.95, pillow 13.0.0
 # expected: a PGM file states its white; 1023, as cameras of 10 bits write, is read as white
-# seen:     OpenCV divides by 256 whatever the file says: as 8 bits white is 3 of 255. Pillow follows the file: white is 65535
+# seen:     OpenCV divides by 256 whatever the file says: as 8 bits white is 3 of 255. Pillow follows the file: white
+#           is 65535
 # follows:  a picture that one program shows well is black to the next. Scale by the stated white yourself.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

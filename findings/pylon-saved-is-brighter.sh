@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # version:  pypylon 26.10 with its camera emulator
 # expected: a 10-bit frame that pylon saves as PNG or TIFF has the values that the program got from the camera
-# seen:     the file's values are 64 times as large (16 times for 12 bits), while pylon's own conversion to Mono16 leaves them as they are
+# seen:     the file's values are 64 times as large (16 times for 12 bits), while pylon's own conversion to Mono16
+#           leaves them as they are
 # follows:  a model trained on saved pictures sees black ones when it runs on the camera. Divide by 64, or by 16.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"

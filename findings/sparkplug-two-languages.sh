@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # version:  sparkplug-payload 1.0.3 (Eclipse Tahu, JavaScript), pysparkplug 0.6.1 (Python)
 # expected: a Sparkplug B message that one language writes is read alike by the other
-# seen:     JavaScript reads an Int16 of -5 as 65531, and no value at all in NDATA, which leaves the type out as Sparkplug 3.0 says
-# follows:  an offset of -5 becomes a gross error, and a dashboard stays empty. Send Int32, and its type with each value.
+# seen:     JavaScript reads an Int16 of -5 as 65531, and no value at all in NDATA, which leaves the type out as
+#           Sparkplug 3.0 says
+# follows:  an offset of -5 becomes a gross error, and a dashboard stays empty. Send Int32, and its type with each
+#           value.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -2,7 +2,8 @@
 # version:  supervision 0.33.4
 # expected: exported to COCO, each defect with a mask is an object with a box around all its pixels
 # seen:     a scratch one pixel wide becomes a "crowd" with a box of no height; a ring becomes a crowd as well
-# follows:  evaluations leave crowds out, so a model that misses the scratch loses nothing. Set iscrowd to 0 and mend the boxes.
+# follows:  evaluations leave crowds out, so a model that misses the scratch loses nothing. Set iscrowd to 0 and mend
+#           the boxes.
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Golden names pictures whose answers are known. A version that gives others on this device does not judge.
+// Golden names images whose answers are known. A version that gives others on this device does not judge.
 type Golden struct {
 	// candidates below are not compared; left out: output.score_floor and tolerance.score together
 	ReportAt  float64         `yaml:"report_at"`
@@ -20,12 +20,12 @@ type Golden struct {
 // Tolerance is what an answer may differ by from the expected one.
 type Tolerance struct {
 	Score   float64 `yaml:"score"`    // of a candidate, up or down; left out: 0.02
-	BoxPx   float64 `yaml:"box_px"`   // of each side of a box, px of the picture; left out: 2
+	BoxPx   float64 `yaml:"box_px"`   // of each side of a box, px of the image; left out: 2
 	MaskIoU float64 `yaml:"mask_iou"` // the least overlap of a mask with the expected one; left out: 0.9
 	Heatmap float64 `yaml:"heatmap"`  // mean difference of a heatmap's scores; left out: 0.02
 }
 
-// GoldenPicture is a picture and everything that the model finds in it.
+// GoldenPicture is an image and everything that the model finds in it.
 type GoldenPicture struct {
 	Image     string            `yaml:"image"`     // a PNG or JPEG beside the graph, such as golden/a.png; required
 	Reference string            `yaml:"reference"` // its template, where the model compares with one
@@ -37,8 +37,8 @@ type GoldenPicture struct {
 type GoldenCandidate struct {
 	Class string    `yaml:"class"` // one of labels; required
 	Score float64   `yaml:"score"` // required
-	Box   []float64 `yaml:"box"`   // x1, y1, x2, y2 in px of the picture; required
-	Mask  string    `yaml:"mask"`  // COCO's compressed run lengths over the picture; left out: it is not compared
+	Box   []float64 `yaml:"box"`   // x1, y1, x2, y2 in px of the image; required
+	Mask  string    `yaml:"mask"`  // COCO's compressed run lengths over the image; left out: it is not compared
 }
 
 // GoldenHeatmap is an expected anomaly map: grey value g of the file stands for the score low + g/255*(high-low).
@@ -90,7 +90,7 @@ func (d *document) validateGolden(m *Manifest) {
 		d.errorf("golden.report_at", "%v: want at least %v (output.score_floor and the score's tolerance together), so that whatever must be found is decoded, and less than 1", g.ReportAt, least)
 	}
 	if n := len(g.Pictures); n < 1 || n > maxGoldenPictures {
-		d.errorf("golden.pictures", "%d pictures: list 1 to %d, or leave golden out", n, maxGoldenPictures)
+		d.errorf("golden.pictures", "%d images: list 1 to %d, or leave golden out", n, maxGoldenPictures)
 	}
 	for i := range g.Pictures {
 		d.validateGoldenPicture(fmt.Sprintf("golden.pictures[%d]", i), m, g.Pictures[i])
@@ -150,7 +150,7 @@ func (d *document) validateGoldenCandidate(field string, m *Manifest, c GoldenCa
 		d.errorf(field+".score", "%v: want a score from golden.report_at, %v, to 1", c.Score, m.Golden.ReportAt)
 	}
 	if len(c.Box) != 4 || slices.ContainsFunc(c.Box, func(v float64) bool { return !finite(v) }) || c.Box[0] >= c.Box[2] || c.Box[1] >= c.Box[3] {
-		d.errorf(field+".box", "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2, px of the picture", c.Box)
+		d.errorf(field+".box", "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2, px of the image", c.Box)
 	}
 }
 
@@ -158,7 +158,7 @@ func (d *document) validateGoldenCandidate(field string, m *Manifest, c GoldenCa
 func (d *document) goldenFile(field, name string, endings ...string) {
 	switch {
 	case name == "":
-		d.errorf(field, "required: name a picture beside %s, such as golden/a%s", GraphFile, endings[0])
+		d.errorf(field, "required: name an image beside %s, such as golden/a%s", GraphFile, endings[0])
 	case !ValidFile(name):
 		d.errorf(field, "%.80q: want a path within the version's folder, at most one folder deep, such as golden/a%s", name, endings[0])
 	case !slices.Contains(endings, strings.ToLower(path.Ext(name))):
@@ -187,7 +187,7 @@ func ValidFile(name string) bool {
 func (g Golden) Text() string {
 	var b strings.Builder
 	t := g.Tolerance
-	fmt.Fprintf(&b, "golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  pictures:\n", g.ReportAt, t.Score, t.BoxPx, t.MaskIoU, t.Heatmap)
+	fmt.Fprintf(&b, "golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  images:\n", g.ReportAt, t.Score, t.BoxPx, t.MaskIoU, t.Heatmap)
 	for _, p := range g.Pictures {
 		fmt.Fprintf(&b, "    - image: %s\n", p.Image)
 		if p.Reference != "" {

@@ -6,14 +6,14 @@ type Manifest struct {
 	Task        Task   `yaml:"task"`        // detect, classify, anomaly or segment; required
 	Description string `yaml:"description"` // one line for people
 	License     string `yaml:"license"`     // of the weights, for people
-	// the picture inputs, as the graph names them; required. Boxes are in pixels of the first
+	// the image inputs, as the graph names them; required. Boxes are in pixels of the first
 	Inputs []Input `yaml:"inputs"`
-	// the graph's inputs that are no pictures, with what they are fed; left out: none
+	// the graph's inputs that are no images, with what they are fed; left out: none
 	Constants []Constant `yaml:"constants"`
 	Output    Output     `yaml:"output"` // how outputs become candidates; required
 	Labels    []string   `yaml:"labels"` // class names in the order of the graph's class axis; required
 	NMS       NMS        `yaml:"nms"`    // non-maximum suppression; left out: none
-	// which pictures the model knows, where it compares with a template; left out: see its fields
+	// which images the model knows, where it compares with a template; left out: see its fields
 	MadeFor MadeFor `yaml:"made_for"`
 	// of the training images; other lighting is reported; left out: unchecked
 	Lighting   Lighting   `yaml:"lighting"`
@@ -21,7 +21,7 @@ type Manifest struct {
 	Providers  []Provider `yaml:"providers"`   // execution providers in the order of preference; left out: [cpu]
 	// other graphs of this version, which are used where they are faster; left out: none
 	Variants []Variant `yaml:"variants"`
-	// pictures with known answers, which are asked for whenever the version is loaded; left out: none
+	// images with known answers, which are asked for whenever the version is loaded; left out: none
 	Golden Golden `yaml:"golden"`
 	// what a taught version was made from; left out: the version cannot learn
 	Training Training `yaml:"training"`
@@ -57,7 +57,7 @@ const (
 	TaskSegment  Task = "segment"
 )
 
-// Input describes one picture input of the graph. A pixel value v (0..255, after resize) becomes
+// Input describes one image input of the graph. A pixel value v (0..255, after resize) becomes
 // (v*scale - mean) / std; the channels of source "difference" are those of the frame minus those of the reference,
 // after that. The channel order of the tensor is: for each source, for each component of color.
 type Input struct {
@@ -80,7 +80,7 @@ type Input struct {
 	Std []float64 `yaml:"std"`
 }
 
-// Layout is the order of a picture tensor's axes.
+// Layout is the order of an image tensor's axes.
 type Layout string
 
 // The layouts.
@@ -92,7 +92,7 @@ const (
 // TensorType is the element type of a tensor.
 type TensorType string
 
-// The element types. A picture is Float32 or Uint8; outputs of all of them are read.
+// The element types. An image is Float32 or Uint8; outputs of all of them are read.
 const (
 	Float32 TensorType = "float32"
 	Uint8   TensorType = "uint8"
@@ -121,7 +121,7 @@ func (c Color) Components() int {
 	return 3
 }
 
-// Source says which picture fills a group of channels.
+// Source says which image fills a group of channels.
 type Source string
 
 // The sources.
@@ -163,7 +163,7 @@ const (
 	Linear Interpolation = "linear"
 )
 
-// Anchor says where a letterboxed picture lies.
+// Anchor says where a letterboxed image lies.
 type Anchor string
 
 // The anchors.
@@ -185,7 +185,7 @@ func (in Input) NeedsReference() bool {
 	return false
 }
 
-// Constant is an input of the graph that is no picture, such as the size to which RT-DETR scales its boxes. Every
+// Constant is an input of the graph that is no image, such as the size to which RT-DETR scales its boxes. Every
 // sample gets the same values: a graph whose input has two axes gets them once for each sample, one whose input has one
 // axis once.
 type Constant struct {
@@ -229,7 +229,7 @@ type NMS struct {
 	ClassAgnostic bool    `yaml:"class_agnostic"` // across classes too
 }
 
-// MadeFor bounds the pictures that a model which compares with a template has an opinion on. One that was trained on
+// MadeFor bounds the images that a model which compares with a template has an opinion on. One that was trained on
 // boards finds no fault in a bottle, whatever is wrong with it.
 type MadeFor struct {
 	// grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused;

@@ -127,7 +127,7 @@ func (m *Model) readFile(name string) ([]byte, error) {
 		return m.read(at)
 	}
 	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > maxGoldenFile {
-		return nil, fmt.Errorf("%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller picture", inspection.ErrInvalid, path.Join(m.root.Name, at), info.Size(), maxGoldenFile)
+		return nil, fmt.Errorf("%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image", inspection.ErrInvalid, path.Join(m.root.Name, at), info.Size(), maxGoldenFile)
 	}
 	return m.read(at)
 }
@@ -135,7 +135,7 @@ func (m *Model) readFile(name string) ([]byte, error) {
 func (m *Model) read(at string) ([]byte, error) {
 	b, err := fs.ReadFile(m.root.FS, at)
 	if err != nil {
-		return nil, fmt.Errorf("%w: model folder %s: %w: it must hold %s, %s, and the variants and golden pictures that the manifest lists", inspection.ErrInvalid, path.Join(m.root.Name, m.dir), err, GraphFile, ManifestFile)
+		return nil, fmt.Errorf("%w: model folder %s: %w: it must hold %s, %s, and the variants and golden images that the manifest lists", inspection.ErrInvalid, path.Join(m.root.Name, m.dir), err, GraphFile, ManifestFile)
 	}
 	return b, nil
 }

@@ -29,7 +29,7 @@ type Upload struct {
 	file          *incoming
 }
 
-// maxFiles is how many files an upload may bring: three for each golden picture, the manifest, and a few graphs.
+// maxFiles is how many files an upload may bring: three for each golden image, the manifest, and a few graphs.
 const maxFiles = 3*maxGoldenPictures + MaxTrainingImages + 16
 
 // incoming is the file that is being received.

@@ -22,7 +22,7 @@ const (
 func (d *document) validate(m *Manifest) {
 	d.validateTask(m)
 	if len(m.Inputs) == 0 {
-		d.errorf("inputs", "required: name at least one picture input of the graph")
+		d.errorf("inputs", "required: name at least one image input of the graph")
 	}
 	for i := range m.Inputs {
 		field := fmt.Sprintf("inputs[%d]", i)
@@ -58,7 +58,7 @@ func (d *document) validateMadeFor(m *Manifest) {
 	f := &m.MadeFor
 	if !slices.ContainsFunc(m.Inputs, Input.NeedsReference) {
 		if d.given("made_for") {
-			d.errorf("made_for", "has no effect: no input of the model is filled from a reference: remove it, and limit pictures by the recipe's image")
+			d.errorf("made_for", "has no effect: no input of the model is filled from a reference: remove it, and limit images by the recipe's image")
 		}
 		return
 	}

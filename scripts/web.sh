@@ -4,7 +4,8 @@
 #
 #     web.sh             build
 #     web.sh test        build, then the tests of the page's own rules
-#     web.sh e2e [NAME]  build it and bin/, then try the page of a demo's node in Chromium, or the file NAME of review/e2e alone
+#     web.sh e2e [NAME]  build it and bin/, then try the page of a demo's node in Chromium, or the file NAME of
+#                        review/e2e alone
 #     web.sh pictures    the same, to make the pictures of docs/review.md
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

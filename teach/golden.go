@@ -19,14 +19,14 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// GoldenImage is a picture of a golden set: PNG or JPEG.
+// GoldenImage is an image of a golden set: PNG or JPEG.
 type GoldenImage struct {
 	Name      string // of its file, without ending: a-z, 0-9, _ and -
 	Image     []byte
 	Reference []byte // its template; nil where the model compares with none
 }
 
-// GoldenSet is what a model said of pictures, as a part of its version.
+// GoldenSet is what a model said of images, as a part of its version.
 type GoldenSet struct {
 	Manifest []byte            // the manifest with its golden section
 	Section  string            // that section alone
@@ -34,7 +34,7 @@ type GoldenSet struct {
 	stale    []string          // files of the set before
 }
 
-// RecordGolden asks the model version that lies in the folder dir (.../NAME/VERSION) about pictures, here and now, and
+// RecordGolden asks the model version that lies in the folder dir (.../NAME/VERSION) about images, here and now, and
 // makes its golden set of the answers: candidates from reportAt on, or from what a golden set needs at least. The
 // version need be in no repository, and its own golden set is not looked at but for the tolerance, which is kept.
 // Nothing is written. cfg says which library runs the model and what happens without its execution provider. Errors
@@ -92,7 +92,7 @@ func (s *GoldenSet) Write(dir string) error {
 		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
 			return fmt.Errorf("write the golden set: %w", err)
 		}
-		if err := os.WriteFile(at, data, 0o644); err != nil { //nolint:gosec // a picture for everybody, as the graph beside it
+		if err := os.WriteFile(at, data, 0o644); err != nil { //nolint:gosec // an image for everybody, as the graph beside it
 			return fmt.Errorf("write the golden set: %w", err)
 		}
 	}
@@ -144,7 +144,7 @@ func openFolder(dir string) (versionFolder, error) {
 	return v, nil
 }
 
-// infer runs the pictures through an engine of its own.
+// infer runs the images through an engine of its own.
 func (v versionFolder) infer(ctx context.Context, cfg Config, reportAt float64, pictures []GoldenImage, log *slog.Logger) (answers []inference.GoldenPicture, err error) {
 	repo, err := models.Open(models.Dir(v.copy))
 	if err != nil {

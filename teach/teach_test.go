@@ -76,7 +76,7 @@ func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
 		}
 	}
 	if !strings.Contains(string(m.Manifest), "from 14 good images") {
-		t.Errorf("the manifest does not say that 14 pictures were learned from:\n%s", m.Manifest)
+		t.Errorf("the manifest does not say that 14 images were learned from:\n%s", m.Manifest)
 	}
 	for i := range pictures[:14] {
 		seen := m.Pictures[i].Seen
@@ -84,7 +84,7 @@ func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
 		pictures[i].Before = true
 	}
 	if m = train(t, pictures); m.Pictures[14].Odd {
-		t.Error("a picture that a person added to a version is not remembered")
+		t.Error("an image that a person added to a version is not remembered")
 	}
 }
 
@@ -97,7 +97,7 @@ func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
 	again.Name = "again"
 	m := train(t, slices.Concat(good, []GoodImage{broken, asPNG(t, "black", black), again}))
 	if len(m.Pictures) != 3 || len(m.Skipped) != 3 {
-		t.Fatalf("%d pictures were seen, %d not: want 3 and 3", len(m.Pictures), len(m.Skipped))
+		t.Fatalf("%d images were seen, %d not: want 3 and 3", len(m.Pictures), len(m.Skipped))
 	}
 	for i, want := range []string{"torn: bad image", "black: invalid: it shows nothing", "again: the same image as " + good[1].Name} {
 		if got := fmt.Sprintf("%s: %v", m.Skipped[i].Name, m.Skipped[i].Why); !strings.HasPrefix(got, want) {

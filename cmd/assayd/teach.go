@@ -22,10 +22,10 @@ import (
 	"github.com/assay-vision/assay/teach"
 )
 
-// goodFolder keeps a taught version's good pictures, as small as the model saw them, for the version after it.
+// goodFolder keeps a taught version's good images, as small as the model saw them, for the version after it.
 const goodFolder = "good"
 
-// fewPictures is below how many good pictures the threshold is a matter of luck.
+// fewPictures is below how many good images the threshold is a matter of luck.
 const fewPictures = 20
 
 // teachFlags is what the command is asked for.
@@ -44,22 +44,22 @@ type teachFlags struct {
 	randomBank int
 }
 
-// teachCommand makes models of good pictures. load reads the configuration.
+// teachCommand makes models of good images. load reads the configuration.
 func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	var t teachFlags
 	cmd := &cobra.Command{
 		Use:   "teach folder-or-picture...",
-		Short: "Make a model and a recipe for a new product from pictures of good parts",
-		Long: "Make a model and a recipe for a new product from pictures of good parts alone: 20 or more, of one view, with the part in the\n" +
+		Short: "Make a model and a recipe for a new product from images of good parts",
+		Long: "Make a model and a recipe for a new product from images of good parts alone: 20 or more, of one view, with the part in the\n" +
 			"same place. It takes seconds, and no node is needed. Whatever is unlike all of them is called, for a person to look at: missing and\n" +
 			"broken parts are found, fine cracks and small pits are not. Pictures that stand out are named: take them out if the part is not\n" +
 			"good, and teach again.\n\n" +
-			"With --add the model knows the pictures of its version before too, and takes every new one for good, however unlike the others.",
+			"With --add the model knows the images of its version before too, and takes every new one for good, however unlike the others.",
 		Example: "  assayd teach --name bottle good-bottles/\n" +
 			"  assayd teach --name bottle --add more-good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 && (!t.add || t.defects == "" && t.grade == "") {
-				return fmt.Errorf("%w: no pictures: name a folder of pictures of good parts", errUsage)
+				return fmt.Errorf("%w: no images: name a folder of images of good parts", errUsage)
 			}
 			return nil
 		},
@@ -73,9 +73,9 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; the model and the recipe are called so")
-	f.BoolVar(&t.add, "add", false, "add the pictures to those of the version before")
-	f.BoolVar(&t.recursive, "recursive", false, "take pictures of sub-folders too")
-	f.StringVar(&t.levels, "levels", "", "sample values of black and white for pictures of more than 8 bits, such as 0:4095 for a camera of 12 bits")
+	f.BoolVar(&t.add, "add", false, "add the images to those of the version before")
+	f.BoolVar(&t.recursive, "recursive", false, "take images of sub-folders too")
+	f.StringVar(&t.levels, "levels", "", "sample values of black and white for images of more than 8 bits, such as 0:4095 for a camera of 12 bits")
 	f.StringVar(&t.models, "models", "my-models", "folder for the model, made when missing")
 	f.StringVar(&t.recipes, "recipes", "my-recipes", "folder for the recipe, made when missing; a recipe that is there stays")
 	f.StringVar(&t.grade, "grade", "", "standard, or fine, which is slower and needs the file of 'make fine' (default: standard; --add keeps the grade)")
@@ -103,7 +103,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "Learning from %d pictures ...\n", good.count+len(req.Defects))
+	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(req.Defects))
 	req.Good = good.all(ctx)
 	start := time.Now()
 	lesson, err := teach.Train(ctx, cfg.Teach(), t.base.extend(req), slog.New(slog.DiscardHandler))
@@ -112,13 +112,13 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	}
 	if t.add && t.grade == "" && len(lesson.Defects) <= len(t.base.defects) && !slices.ContainsFunc(lesson.Pictures, func(p teach.ScoredImage) bool { return filepath.Dir(p.Name) != before }) {
 		good.explain(out, lesson)
-		return fmt.Errorf("%s knows all that these pictures show, and no version was made: add others", filepath.Dir(before))
+		return fmt.Errorf("%s knows all that these images show, and no version was made: add others", filepath.Dir(before))
 	}
 	version := newest + 1
 	if err := t.write(ctx, cfg, version, lesson); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s is the model, after %.1f s. It sees pictures at %d x %d px.\n", filepath.Join(t.home(), strconv.Itoa(version)), time.Since(start).Seconds(), lesson.Size.Width, lesson.Size.Height)
+	fmt.Fprintf(out, "%s is the model, after %.1f s. It sees images at %d x %d px.\n", filepath.Join(t.home(), strconv.Itoa(version)), time.Since(start).Seconds(), lesson.Size.Width, lesson.Size.Height)
 	if err := t.recipe(out, lesson); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 	return nil
 }
 
-// warnOfLesson says what the model cannot know from these pictures.
+// warnOfLesson says what the model cannot know from these images.
 func warnOfLesson(out io.Writer, l *teach.Model) {
 	learned, passing := 0, 0
 	for _, p := range l.Pictures {
@@ -142,22 +142,22 @@ func warnOfLesson(out io.Writer, l *teach.Model) {
 		}
 	}
 	if passing > 0 {
-		fmt.Fprintf(out, "\nWarning: %d of the pictures that were left out score below 0.5, so frames like them will PASS.\n"+
+		fmt.Fprintf(out, "\nWarning: %d of the images that were left out score below 0.5, so frames like them will PASS.\n"+
 			"If they show no good part, refuse them by the recipe's image limits: min_mean, max_mean, min_contrast.\n", passing)
 	}
 	if 2*l.NearDuplicates > learned {
-		fmt.Fprintf(out, "\nThese pictures seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
-			"Take one picture each of %d different parts, as the line delivers them, and teach again.\n",
+		fmt.Fprintf(out, "\nThese images seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
+			"Take one image each of %d different parts, as the line delivers them, and teach again.\n",
 			l.NearDuplicates, learned, fewPictures)
 	}
 	if learned < fewPictures {
-		fmt.Fprintf(out, "\nWarning: with %d good pictures, fewer than %d, many good parts may be called: add more with --add.\n", learned, fewPictures)
+		fmt.Fprintf(out, "\nWarning: with %d good images, fewer than %d, many good parts may be called: add more with --add.\n", learned, fewPictures)
 	}
 }
 
 func (t teachFlags) home() string { return filepath.Join(t.models, t.name) }
 
-// versionBefore finds the newest version, 0 where there is none, and the folder of its good pictures where they are to
+// versionBefore finds the newest version, 0 where there is none, and the folder of its good images where they are to
 // be added to.
 func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	switch {
@@ -186,7 +186,7 @@ func (t teachFlags) versionBefore() (newest int, good string, err error) {
 	}
 	good = filepath.Join(t.home(), strconv.Itoa(newest), goodFolder)
 	if _, err := os.Stat(good); err != nil {
-		return 0, "", fmt.Errorf("%w: %s was not made by teach, for it keeps no good pictures: choose another --name", errUsage, filepath.Dir(good))
+		return 0, "", fmt.Errorf("%w: %s was not made by teach, for it keeps no good images: choose another --name", errUsage, filepath.Dir(good))
 	}
 	if !t.add {
 		good = ""
@@ -217,7 +217,7 @@ func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 	if err != nil {
 		return fmt.Errorf("write the recipe: %w", err)
 	}
-	fmt.Fprintf(out, "%s is the recipe. What is unlike the good pictures gets REVIEW, and nothing FAIL until you set reject_at.\n", file)
+	fmt.Fprintf(out, "%s is the recipe. What is unlike the good images gets REVIEW, and nothing FAIL until you set reject_at.\n", file)
 	return nil
 }
 
@@ -233,7 +233,7 @@ func (t teachFlags) next(out io.Writer, version int) {
 		assay, shellWord(filepath.Join(t.home(), strconv.Itoa(version))), assay, t.name, version)
 }
 
-// again is the command that adds pictures.
+// again is the command that adds images.
 func (t teachFlags) again() string {
 	words := []string{os.Args[0], "teach", "--name", t.name}
 	if t.models != "my-models" {

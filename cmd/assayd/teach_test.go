@@ -44,7 +44,7 @@ func runCommand(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-// The second lesson knows the pictures of the first, and leaves alone what the user made of the recipe.
+// The second lesson knows the images of the first, and leaves alone what the user made of the recipe.
 func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	home := t.TempDir()
 	models, recipes := filepath.Join(home, "models"), filepath.Join(home, "recipes")
@@ -56,7 +56,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		return out
 	}
 	out := teach(covers(t, 0, 3))
-	for _, want := range []string{"3 good pictures", "fewer than 20", "assay stream --recipe cover", "models.dir=" + models} {
+	for _, want := range []string{"3 good images", "fewer than 20", "assay stream --recipe cover", "models.dir=" + models} {
 		if !strings.Contains(out, want) {
 			t.Errorf("teach says %q, want it to say %q", out, want)
 		}
@@ -67,7 +67,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	}
 	teach("--add", covers(t, 3, 1))
 	if _, err := runCommand(t, "teach", "--name", "cover", "--models", models, "--recipes", recipes, "--add", covers(t, 3, 1)); err == nil || !strings.Contains(err.Error(), "add others") {
-		t.Errorf("the same picture again: %v, want to be asked for others", err)
+		t.Errorf("the same image again: %v, want to be asked for others", err)
 	}
 	if _, err := os.Stat(filepath.Join(models, "cover", "3")); err == nil {
 		t.Error("there is a version that learned nothing")
@@ -75,7 +75,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	for version, pictures := range map[string]int{"1": 3, "2": 4} {
 		kept, err := os.ReadDir(filepath.Join(models, "cover", version, goodFolder))
 		if err != nil || len(kept) != pictures {
-			t.Errorf("version %s keeps %d good pictures, %v; want %d", version, len(kept), err, pictures)
+			t.Errorf("version %s keeps %d good images, %v; want %d", version, len(kept), err, pictures)
 		}
 	}
 	if text, err := os.ReadFile(recipe); err != nil || string(text) != "mine" {
@@ -83,7 +83,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	}
 }
 
-// A picture that the model does not take for good is named, and is none of those that it learned from.
+// An image that the model does not take for good is named, and is none of those that it learned from.
 func TestTeachLeavesAnOddPictureOut(t *testing.T) {
 	good := covers(t, 0, 8)
 	odd := image.NewGray(image.Rect(0, 0, parts.Side, parts.Side))
@@ -102,8 +102,8 @@ func TestTeachLeavesAnOddPictureOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, named, _ := strings.Cut(out, "were left out")
-	if !strings.Contains(named, "stripes.png") || !strings.Contains(named, "with 8 good pictures") {
-		t.Errorf("teach says %q, want it to leave stripes.png out and to count 8 good pictures", out)
+	if !strings.Contains(named, "stripes.png") || !strings.Contains(named, "with 8 good images") {
+		t.Errorf("teach says %q, want it to leave stripes.png out and to count 8 good images", out)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestTeachRefuses(t *testing.T) {
 		args []string
 		want string
 	}{
-		"nothing":        {nil, "no pictures"},
+		"nothing":        {nil, "no images"},
 		"no name":        {[]string{good}, "--name"},
 		"a path as name": {[]string{"--name", "../x", good}, "--name"},
 		"a shipped name": {[]string{"--name", "steel", good}, "comes with every node"},
@@ -125,6 +125,6 @@ func TestTeachRefuses(t *testing.T) {
 		}
 	}
 	if _, err := runCommand(t, "teach", "--name", "x", "--models", t.TempDir(), "--recipes", t.TempDir(), good); err == nil || !strings.Contains(err.Error(), "at least 3") {
-		t.Errorf("one picture: %v, want to be told how many are needed", err)
+		t.Errorf("one image: %v, want to be told how many are needed", err)
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/assay-vision/assay/teach"
 )
 
-// mostPictures is how many good pictures a lesson takes. More would fill the memory and take minutes, for the model
+// mostPictures is how many good images a lesson takes. More would fill the memory and take minutes, for the model
 // remembers about 2,000 patches however many there are.
 const mostPictures = 1000
 
-// goodPictures are the pictures that the command names, those of the version before first.
+// goodPictures are the images that the command names, those of the version before first.
 type goodPictures struct {
 	folders []camera.FolderConfig
 	before  bool // the first folder is that of the version before
@@ -56,12 +56,12 @@ func (t teachFlags) open(before string, paths []string) (goodPictures, error) {
 		}
 	}
 	if g.count > mostPictures {
-		return g, fmt.Errorf("%w: %d pictures: give at most %d: some hundred that differ teach as much", errUsage, g.count, mostPictures)
+		return g, fmt.Errorf("%w: %d images: give at most %d: some hundred that differ teach as much", errUsage, g.count, mostPictures)
 	}
 	return g, nil
 }
 
-// all yields each picture, or why it cannot be read. It may be ranged over again.
+// all yields each image, or why it cannot be read. It may be ranged over again.
 func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 	return func(yield func(teach.GoodImage, error) bool) {
 		for i, cfg := range g.folders {
@@ -77,7 +77,7 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error]
 				}
 				var bad *camera.BadShot
 				if errors.As(err, &bad) {
-					err = bad.Err // the picture is named beside it
+					err = bad.Err // the image is named beside it
 				}
 				p := teach.GoodImage{Name: filepath.Join(cfg.Dir, shot.Name), Image: shot.Frame.Image, Before: g.before && i == 0}
 				if !yield(p, err) || ctx.Err() != nil {
@@ -89,10 +89,10 @@ func (g goodPictures) all(ctx context.Context) iter.Seq2[teach.GoodImage, error]
 	}
 }
 
-// explain names what nothing was learned from, and pictures of more than one size.
+// explain names what nothing was learned from, and images of more than one size.
 func (g goodPictures) explain(out io.Writer, l *teach.Model) {
 	if n := len(l.Frames); n > 1 {
-		fmt.Fprintf(out, "\nThe pictures have %d sizes, such as %s and %s: each is stretched to what the model sees, and frames of every size are judged.\n"+
+		fmt.Fprintf(out, "\nThe images have %d sizes, such as %s and %s: each is stretched to what the model sees, and frames of every size are judged.\n"+
 			"Pictures of one camera, uncut, teach better.\n", n, l.Frames[0], l.Frames[1])
 	}
 	if len(g.leftOut)+len(l.Skipped) == 0 {

@@ -49,7 +49,7 @@ func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
 	out := teachIn(t, home, covers(t, 0, 10), empty, shots(t, 2, parts.MissingBolt, parts.Side))
 	_, named, _ := strings.Cut(out, "were left out:")
 	named, _, _ = strings.Cut(named, "If the parts are good")
-	if strings.Count(named, "shot-") != 5 || !strings.Contains(out, "with 10 good pictures") ||
+	if strings.Count(named, "shot-") != 5 || !strings.Contains(out, "with 10 good images") ||
 		strings.Contains(out, "will PASS") || strings.Contains(out, "same part") {
 		t.Errorf("teach says %q, want the 5 shots left out and called, and 10 different parts learned", out)
 	}
@@ -68,7 +68,7 @@ func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
 func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 	var out strings.Builder
 	warnOfLesson(&out, &teach.Model{Pictures: []teach.ScoredImage{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}})
-	if !strings.Contains(out.String(), "1 of the pictures that were left out score below 0.5") {
+	if !strings.Contains(out.String(), "1 of the images that were left out score below 0.5") {
 		t.Errorf("got %q, want a warning", out.String())
 	}
 }

@@ -48,7 +48,7 @@ func writeFile(name string, data []byte) error {
 
 func writePNG(name string, im image.Image) error {
 	var data bytes.Buffer
-	// the default takes as long as the model's look at the picture
+	// the default takes as long as the model's look at the image
 	quick := png.Encoder{CompressionLevel: png.BestSpeed}
 	if err := quick.Encode(&data, im); err != nil {
 		return err
@@ -56,7 +56,7 @@ func writePNG(name string, im image.Image) error {
 	return writeFile(name, data.Bytes())
 }
 
-// standOuts names the good pictures that would be called, and draws where they are unlike the others.
+// standOuts names the good images that would be called, and draws where they are unlike the others.
 func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error {
 	dir := filepath.Join(t.home(), "look-at")
 	if err := os.RemoveAll(dir); err != nil {
@@ -67,7 +67,7 @@ func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error 
 		return nil
 	}
 	slices.SortStableFunc(called, func(a, b teach.ScoredImage) int { return cmp.Compare(b.Score, a.Score) })
-	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // pictures beside a model
+	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images beside a model
 		return fmt.Errorf("draw what stands out: %w", err)
 	}
 	var odd, usual []string
@@ -90,10 +90,10 @@ func (t teachFlags) standOuts(out io.Writer, version int, l *teach.Model) error 
 	}
 	if len(usual) > 0 {
 		undo := ""
-		if t.add { // the next version would learn from this one's pictures
+		if t.add { // the next version would learn from this one's images
 			undo = fmt.Sprintf(", delete %s", shellWord(filepath.Join(t.home(), strconv.Itoa(version))))
 		}
-		fmt.Fprintf(out, "\nThese differ most from the others. If a part is not good, take its picture out%s and teach again, or parts like it will pass:\n%s", undo, strings.Join(usual, ""))
+		fmt.Fprintf(out, "\nThese differ most from the others. If a part is not good, take its image out%s and teach again, or parts like it will pass:\n%s", undo, strings.Join(usual, ""))
 	}
 	fmt.Fprintf(out, "%s shows where they differ.\n", dir)
 	return nil

@@ -23,9 +23,11 @@ type filter struct {
 
 // The filters of training programs. Which family uses which stands in its own code:
 //
-//	byOpenCV     Ultralytics and YOLOv5 (LetterBox), YOLOv6 (load_image), YOLOX (preproc), SuperGradients (_rescale_image), mmcv (imresize)
+//	byOpenCV     Ultralytics and YOLOv5 (LetterBox), YOLOv6 (load_image), YOLOX (preproc), SuperGradients
+//	             (_rescale_image), mmcv (imresize)
 //	byArea       MMYOLO (YOLOv5KeepRatioResize), and models/training for boards
-//	byPillow     torchvision's Resize of Pillow's images, and of tensors with antialias: Ultralytics' classifiers, RT-DETR and D-FINE
+//	byPillow     torchvision's Resize of Pillow's images, and of tensors with antialias: Ultralytics' classifiers, RT-
+//	             DETR and D-FINE
 //	             of their authors, RF-DETR, anomalib; Pillow's own: SSD of the ONNX model zoo
 //	byTorch      torchvision's detectors (GeneralizedRCNNTransform), without antialias
 //	byTensorFlow the Object Detection API (resize_image, fixed_shape_resizer)

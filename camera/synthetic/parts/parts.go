@@ -1,5 +1,5 @@
 // Package parts draws pump covers as a colour camera sees them on a belt: a turned disc with six bolts, a bore and a
-// type plate. It is for showing what can be learned from good pictures alone. Bolts are turned at random, and light,
+// type plate. It is for showing what can be learned from good images alone. Bolts are turned at random, and light,
 // place and grain differ from cover to cover, as they do in a plant.
 //
 // It must not know models, recipes or nodes.
@@ -13,7 +13,7 @@ import (
 	"math/rand/v2"
 )
 
-// Side is a picture's width and height, px.
+// Side is an image's width and height, px.
 const Side = 480
 
 // Defect is what is wrong with a cover.
@@ -37,7 +37,7 @@ const (
 // Defects lists all that can be wrong.
 func Defects() []Defect { return []Defect{MissingBolt, MissingPlate, BrokenRim, BlockedBore} }
 
-// Draw draws the cover of a number. The same number and defect give the same picture.
+// Draw draws the cover of a number. The same number and defect give the same image.
 func Draw(number int, d Defect) (*image.NRGBA, error) {
 	r := rand.New(rand.NewPCG(uint64(number), 0x636f766572)) //nolint:gosec // a drawing, no secret
 	c := cover{
