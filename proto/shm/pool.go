@@ -93,7 +93,8 @@ func (p *Pool) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stop()
 	p.id = make([]byte, poolIDBytes)
 	if _, err := io.ReadFull(conn, p.id); err != nil {
 		_ = conn.Close()
