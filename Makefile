@@ -57,7 +57,7 @@ test-short: ## The quick tests, about two minutes: no lint, browser, PostgreSQL 
 .PHONY: test-learn
 test-learn: setup ## Two nodes learn with learn: auto, share the version, and pause after a rollback; 1 minute
 	@scripts/setup.sh postgres
-	@. scripts/env.sh; go test -tags gocv_specific_modules,gocv_videoio,acceptance -vet=off -timeout=60m -v -run Cluster ./learn
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -timeout=60m -v -run Cluster ./learn
 
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx

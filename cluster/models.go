@@ -99,3 +99,15 @@ func (p *Peers) copyModel(ctx context.Context, node string, ref inspection.Model
 	_, err = stream.CloseAndRecv()
 	return err
 }
+
+// RecipesOf names the recipes of other nodes that judge with a model version.
+func (p *Peers) RecipesOf(ctx context.Context, model inspection.ModelRef) (names []string) {
+	for _, recipes := range p.Judged(ctx) {
+		for _, j := range recipes {
+			if j.Model == model {
+				names = append(names, j.Recipe.Name)
+			}
+		}
+	}
+	return names
+}

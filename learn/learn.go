@@ -17,14 +17,19 @@ const maxConsidered = 8000
 // is stored, and replaces an earlier proposal. Nothing is activated. Errors wrap inspection.ErrUnknownModel,
 // ErrRefused, or ErrNotReady if an image or the database cannot be reached.
 func (s *Service) Learn(ctx context.Context, name, by string) (inspection.LearningReport, error) {
+	c, err := s.learn(ctx, name, by)
+	return c.report, err
+}
+
+func (s *Service) learn(ctx context.Context, name, by string) (candidate, error) {
 	done, err := s.takeTurn(ctx)
 	if err != nil {
-		return inspection.LearningReport{}, err
+		return candidate{}, err
 	}
 	defer done()
 	r, err := s.newRound(ctx, name)
 	if err != nil {
-		return inspection.LearningReport{}, err
+		return candidate{}, err
 	}
 	c, err := s.try(ctx, r, taught.GradeOf(r.files[models.GraphFile]) == taught.Fine)
 	if err == nil && !c.report.Outcome.Proposed() && c.report.Added.Defective > 0 && c.report.Added.Good > 0 {
@@ -34,15 +39,23 @@ func (s *Service) Learn(ctx context.Context, name, by string) (inspection.Learni
 			c = plain
 		}
 	}
+	if err == nil && !c.report.Outcome.Proposed() && c.report.Retracted > 0 {
+		// A bad part that was learned as good must go, even if the new decisions do harm.
+		var bare candidate
+		r.retractOnly = true
+		if bare, err = s.try(ctx, r, false); bare.report.Outcome.Proposed() {
+			c = bare
+		}
+	}
 	if err == nil && c.report.Outcome.Proposed() {
 		err = s.propose(ctx, r, &c, by)
 	}
 	if err != nil {
-		return inspection.LearningReport{}, err
+		return candidate{}, err
 	}
 	s.deps.Log.InfoContext(ctx, "learning from decisions has ended", "model", name, "outcome", c.report.Outcome,
-		"base", c.report.Base, "version", c.report.Version, "by", by, "operators", c.report.Operators)
-	return c.report, nil
+		"base", c.report.Base, "version", c.report.Version, "by", by, "operators", c.report.Operators, "outliers", c.Outliers)
+	return c, nil
 }
 
 // round is what one call of Learn starts from.
@@ -51,6 +64,8 @@ type round struct {
 	files  map[string][]byte // of the active version
 	base   models.Training
 	frames []frame
+
+	retractOnly bool // add no training image
 }
 
 func (s *Service) newRound(ctx context.Context, name string) (r round, err error) {
@@ -85,6 +100,9 @@ func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candid
 	}
 	if !p.testable() {
 		return c, nil
+	}
+	if r.retractOnly {
+		p.add = nil
 	}
 	task := worker.TrainTask{BaseFiles: r.files, Base: r.base}
 	task.Base.Images = p.kept

@@ -186,3 +186,11 @@ func TestOutcome(t *testing.T) {
 		}
 	}
 }
+
+func TestALearnedOutlierNeedsAnEngineer(t *testing.T) {
+	r := inspection.LearningReport{Outcome: inspection.OutcomeBetter, Passed: autoPassed}
+	r.Candidate.Found = autoDefects
+	if without, with := holdBack(r, nil), holdBack(r, []inspection.ResultID{"belt"}); without != "" || with == "" {
+		t.Errorf("got %q without an outlier and %q with one, want only the latter held back", without, with)
+	}
+}

@@ -26,7 +26,7 @@ const (
 func (s *Service) decisions(ctx context.Context, p product, t models.Training) ([]frame, error) {
 	byID := map[inspection.ResultID]inspection.Result{}
 	for recipe := range p.recipes {
-		for _, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
+		for _, v := range []inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined} {
 			results, err := s.deps.Results.Decided(ctx, recipe, v, maxDecisions)
 			if err != nil {
 				return nil, err

@@ -39,6 +39,8 @@ type Peers interface {
 	Versions(ctx context.Context, model string) map[string][]inspection.ModelRef
 	// Judging names the nodes on which a recipe judges with a model.
 	Judging(ctx context.Context, model string) []string
+	// RecipesOf names the recipes of other nodes that judge with a model version.
+	RecipesOf(ctx context.Context, model inspection.ModelRef) []string
 	// CopyModel sends a version's files, by path, to a node.
 	CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error
 }

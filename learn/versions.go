@@ -79,10 +79,14 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	if err != nil {
 		return a, err
 	}
-	if err := s.recheck(ctx, p, m); err != nil {
+	checked := map[inspection.ResultID]bool{}
+	if err := s.recheck(ctx, p, m, checked); err != nil {
 		return a, err
 	}
 	if err := s.distribute(ctx, m); err != nil {
+		return a, err
+	}
+	if err := s.recheck(ctx, p, m, checked); err != nil { // the steps above can take minutes
 		return a, err
 	}
 	if _, _, err := s.openProposal(a); err != nil { // somebody may have rolled back meanwhile
@@ -107,7 +111,15 @@ func (s *Service) openProposal(a inspection.Activation) (product, *models.Model,
 	return p, m, nil
 }
 
-func (s *Service) recheck(ctx context.Context, p product, m *models.Model) error {
+// recheck judges the confirmed defects that are not in checked, and adds them to it.
+func (s *Service) recheck(ctx context.Context, p product, m *models.Model, checked map[inspection.ResultID]bool) error {
+	if s.deps.Peers != nil { // an activation holds on all nodes, but only local recipes are compared
+		for _, name := range s.deps.Peers.RecipesOf(ctx, p.model.Ref) {
+			if p.recipes[name] == nil {
+				return refusal("recipe %s of another node uses this model: copy it to this node, and learn again", name)
+			}
+		}
+	}
 	frames, err := s.decisions(ctx, p, m.Manifest.Training)
 	if err != nil {
 		return err
@@ -115,6 +127,10 @@ func (s *Service) recheck(ctx context.Context, p product, m *models.Model) error
 	now := newPlan(m.Manifest.Training, frames, false)
 	if now.retracted > 0 {
 		return refusal("the decisions on %d of its training images were withdrawn or contradicted: learn again", now.retracted)
+	}
+	now.confirmed = slices.DeleteFunc(now.confirmed, func(f frame) bool { return checked[f.id] })
+	for _, f := range now.confirmed {
+		checked[f.id] = true
 	}
 	files, err := m.Contents()
 	if err != nil {

@@ -158,6 +158,9 @@ func (r *runner) Next(ctx context.Context) (shot camera.Shot, err error) {
 func (r *runner) recoverFrom(ctx context.Context, err error) bool {
 	_ = r.Close()
 	switch {
+	case r.traits.live && permanent(err):
+		r.setState(Failed, err)
+		pause(ctx, retryInvalid)
 	case r.traits.live:
 		r.setState(camera.Away, err)
 		pause(ctx, retryAway)

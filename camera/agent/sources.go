@@ -82,6 +82,7 @@ func genicamDevice(d genicam.Device) Device {
 }
 
 func (g *GenICam) prepare(*Config) error {
+	g.Strips = g.LineScan != nil
 	switch {
 	case g.LineScan == nil:
 		return g.Validate()

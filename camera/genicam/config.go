@@ -25,6 +25,8 @@ type Config struct {
 	// Device is the camera's ID, user-defined name, serial number, MAC address or IPv4 address. With an IPv4 address
 	// no discovery broadcast is sent.
 	Device string `yaml:"device"`
+	// Strips says that frames are line-scan strips, also if the camera does not say so in DeviceScanType.
+	Strips bool `yaml:"-"`
 	// UserSet is loaded before all other settings, such as Default or UserSet1. Empty: none.
 	UserSet string `yaml:"user_set,omitempty"`
 	// PixelFormat is the camera's name of the format. Empty: Mono8, or an 8-bit colour format if there is no Mono8.

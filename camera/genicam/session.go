@@ -62,7 +62,7 @@ func (s *session) start() (err error) {
 	if s.layout, err = s.configure(); err != nil {
 		return err
 	}
-	s.payload, s.lineScan = s.int("PayloadSize"), s.text("DeviceScanType") == "Linescan"
+	s.payload, s.lineScan = s.int("PayloadSize"), s.text("DeviceScanType") == "Linescan" || s.cfg.Strips
 	if l := s.layout; min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24 || s.payload < l.size(0) || s.payload > maxPayload {
 		s.fail(invalid("PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region", s.payload, l.region))
 	}

@@ -58,6 +58,7 @@ func (f *finder) sample(line, inputs, every int64) {
 		return
 	}
 	high := inputs>>*f.cfg.Input&1 != 0
+	reach := int64(f.cfg.Length + min(f.cfg.Offset, 0))
 	switch {
 	case line-f.sampled > every || f.sampled < 0:
 		f.bridge(line, high)
@@ -65,12 +66,13 @@ func (f *finder) sample(line, inputs, every int64) {
 		f.rose, f.armed = f.begin(line, nil), line+int64(f.cfg.Holdoff)
 		if every > 1 {
 			f.rose.from -= every
+			f.rose.to += ceilDiv(reach, every)*every - reach // up to the sample that shows the part's end
 		}
 	case !high && f.rose != nil:
 		width := f.sampled + 1 - f.edge
 		f.shortest, f.rose = min(cmp.Or(f.shortest, width), width), nil
 	}
-	if reach := int64(f.cfg.Length + min(f.cfg.Offset, 0)); high && line >= f.edge+reach {
+	if high && line >= f.edge+reach {
 		// What follows is a gap too, for each length: an input that is stuck must not hide parts.
 		if n := len(f.pending); n > 0 {
 			f.pending[n-1].fault = cmp.Or(f.pending[n-1].fault, errTooLong)

@@ -186,3 +186,14 @@ func TestWhatCannotWorkIsRefused(t *testing.T) {
 		}
 	}
 }
+
+// The input is sampled once a strip, so a part that is too long can end between two samples.
+func TestAPartThatIsSlightlyTooLongIsWholeOrAGap(t *testing.T) {
+	for seed := range uint64(2 * height) {
+		l := noiseLine(scenario{input: true}, seed, 10)
+		l.cfg.Length -= int(seed)
+		if got, _ := l.outcomes(t, l.record()); strings.Contains(got, "?") {
+			t.Fatalf("%d lines too long: an image lacks the end of its part: %s", seed, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -32,7 +33,8 @@ type Example struct {
 // Trained answers a TrainTask.
 type Trained struct {
 	Files    map[string][]byte
-	Training models.Training // as in the manifest
+	Training models.Training       // as in the manifest
+	Outliers []inspection.ResultID // new frames that were learned as good, although they are unlike all others
 
 	// Of a first version:
 	Screened   []inspection.ScreenedImage // in the order of TrainTask.New
@@ -77,6 +79,11 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (o
 	m, err := teach.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return out, err
+	}
+	for _, p := range m.Pictures {
+		if p.Suspect && slices.Contains(good, p.Name) {
+			out.Outliers = append(out.Outliers, origins[p.Name].Result)
+		}
 	}
 	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize}
 	if t.BaseFiles == nil {
