@@ -187,7 +187,7 @@ func ValidFile(name string) bool {
 func (g Golden) Text() string {
 	var b strings.Builder
 	t := g.Tolerance
-	fmt.Fprintf(&b, "golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  images:\n", g.ReportAt, t.Score, t.BoxPx, t.MaskIoU, t.Heatmap)
+	fmt.Fprintf(&b, "golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  pictures:\n", g.ReportAt, t.Score, t.BoxPx, t.MaskIoU, t.Heatmap)
 	for _, p := range g.Pictures {
 		fmt.Fprintf(&b, "    - image: %s\n", p.Image)
 		if p.Reference != "" {
