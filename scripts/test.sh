@@ -69,10 +69,9 @@ test_short() {
 
 # The browser tests wait much of their time, so they run beside the Go tests. Their output is shown afterwards.
 start_browser_tests() {
-  set -m
-  scripts/web.sh e2e </dev/null >build/browser-tests.log 2>&1 &
+  # Linux shares the CPU between sessions first. In ours, the Go tests would starve the nodes' low-priority threads.
+  setsid scripts/web.sh e2e </dev/null >build/browser-tests.log 2>&1 &
   browser=$!
-  set +m
 }
 await_browser_tests() {
   local status=0

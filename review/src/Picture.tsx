@@ -55,6 +55,7 @@ function Tiled(props: PictureProps) {
     const v = viewer.current = OpenSeadragon({
       element: element.current!, drawer: 'canvas', showNavigationControl: false, mouseNavEnabled: false, tabIndex: '' as unknown as number, // takes no focus
       immediateRender: true, maxTilesPerFrame: 8, minPixelRatio: 0.9, crossOriginPolicy: false,
+      timeout: 120_000, // the node's own limit: it makes tiles at low priority, which can take over 30 s under load
     })
     const failed = () => latest.current.onError?.()
     v.addHandler('open', () => {
