@@ -40,17 +40,6 @@ func Main(m *testing.M) {
 	m.Run()
 }
 
-// Program puts assay-video in place for one test, and returns its path.
-func Program(t testing.TB) string {
-	t.Helper()
-	path, err := build()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv(child.PathVariable, path)
-	return path
-}
-
 // Signal sends a signal to the assay-video processes that this process has started.
 func Signal(t testing.TB, signal os.Signal) {
 	t.Helper()
