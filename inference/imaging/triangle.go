@@ -6,6 +6,7 @@ package imaging
 #cgo CFLAGS: -O3
 #include <stddef.h>
 #include <stdint.h>
+#include "pixels.h"
 
 // One build for plain and for wide vector units; the loader picks at start. All compute the same whole numbers.
 #if defined(__x86_64__) && defined(__GNUC__) && !defined(__clang__)
@@ -28,9 +29,49 @@ static inline __attribute__((always_inline)) void sum_strip(int16_t *out, const 
 	for (size_t i = 0; i < m; i++) out[i] = (int16_t)(sum[i] >> shift);
 }
 
+#ifdef ASSAY_AVX2
+#define RUN 4096 // values of a row whose sums stay in the first cache
+
+// sum_many_rows is sum_rows for multiples of 16 values, and returns how many it wrote. It reads along four rows at a
+// time: the prefetcher cannot follow a strip down many rows.
+ASSAY_AVX2 static size_t sum_many_rows(int16_t *out, const uint8_t *src, size_t n, const int16_t *w, int k, int shift) {
+#define ROW(r) _mm256_cvtepu8_epi16(_mm_loadu_si128((const __m128i *)(row[r] + 16 * i)))
+	size_t end = n / 16 * 16;
+	for (size_t x = 0; x < end; x += RUN) {
+		size_t m = (end - x < RUN ? end - x : RUN) / 16;
+		__m256i sum[RUN / 16][2];
+		for (size_t i = 0; i < m; i++) sum[i][0] = sum[i][1] = _mm256_set1_epi32(1 << (shift - 1));
+		for (int j = 0; j < k; j += 4) {
+			const uint8_t *row[4];
+			__m256i v[4];
+			for (int r = 0; r < 4; r++) { // beyond the last row: the first, with a weight of 0
+				row[r] = src + (j + r < k ? j + r : 0) * n + x;
+				v[r] = _mm256_set1_epi16(j + r < k ? w[j + r] : 0);
+			}
+			__m256i ab = _mm256_unpacklo_epi16(v[0], v[1]), cd = _mm256_unpacklo_epi16(v[2], v[3]);
+			for (size_t i = 0; i < m; i++) {
+				__m256i a = ROW(0), b = ROW(1), c = ROW(2), d = ROW(3);
+				sum[i][0] = _mm256_add_epi32(sum[i][0], _mm256_add_epi32(
+					_mm256_madd_epi16(_mm256_unpacklo_epi16(a, b), ab), _mm256_madd_epi16(_mm256_unpacklo_epi16(c, d), cd)));
+				sum[i][1] = _mm256_add_epi32(sum[i][1], _mm256_add_epi32(
+					_mm256_madd_epi16(_mm256_unpackhi_epi16(a, b), ab), _mm256_madd_epi16(_mm256_unpackhi_epi16(c, d), cd)));
+			}
+		}
+		for (size_t i = 0; i < m; i++)
+			_mm256_storeu_si256((__m256i *)(out + x + 16 * i),
+				_mm256_packs_epi32(_mm256_srai_epi32(sum[i][0], shift), _mm256_srai_epi32(sum[i][1], shift)));
+	}
+	return end;
+#undef ROW
+}
+#endif
+
 // sum_rows writes the weighted sum of k rows of n values, in 1/128 of a grey value.
 WIDE static void sum_rows(int16_t *restrict out, const uint8_t *restrict src, size_t n, const int16_t *restrict w, int k, int shift) {
 	size_t x = 0;
+#ifdef ASSAY_AVX2
+	if (k >= 16 && have_avx2()) x = sum_many_rows(out, src, n, w, k, shift);
+#endif
 	for (; x + STRIP <= n; x += STRIP) sum_strip(out + x, src + x, n, w, k, shift, STRIP);
 	if (x < n) sum_strip(out + x, src + x, n, w, k, shift, n - x);
 }
