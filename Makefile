@@ -51,7 +51,7 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 	@scripts/test-cameras.sh
 
 .PHONY: test-short
-test-short: ## The quick tests, about two minutes: no lint, browser, PostgreSQL or end-to-end tests
+test-short: ## The quick tests, about three minutes: no lint, browser, PostgreSQL or end-to-end tests
 	@scripts/test.sh short
 
 .PHONY: test-learn
