@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -80,11 +79,7 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (o
 	if err != nil {
 		return out, err
 	}
-	for _, p := range m.Pictures {
-		if p.Suspect && slices.Contains(good, p.Name) {
-			out.Outliers = append(out.Outliers, origins[p.Name].Result)
-		}
-	}
+	out.Outliers = learnedOutliers(m, origins)
 	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize}
 	if t.BaseFiles == nil {
 		out.Screened, out.FrameSizes = screen(m, good, sizes), m.Frames
@@ -98,4 +93,13 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (o
 		}
 	}
 	return out, nil
+}
+
+func learnedOutliers(m *teach.Model, origins map[string]models.TrainingImage) (ids []inspection.ResultID) {
+	for _, p := range m.Pictures {
+		if p.Suspect {
+			ids = append(ids, origins[p.Name].Result)
+		}
+	}
+	return ids
 }
