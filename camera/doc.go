@@ -3,8 +3,10 @@
 //
 // A Source is a folder of images (Folder, with a frames.csv where more is known of each), a folder into which another
 // program writes (Watch), a video (camera/video) or drawn boards (camera/synthetic). Labelled, Paced and Loop wrap
-// a source to fill in what it does not know, to keep time, and to repeat it. Pictures pass through as they came:
-// nothing here decodes or encodes one, and only a video is taken apart, into raw pixels.
+// a source to fill in what it does not know, to keep time, and to repeat it. JPEG and PNG pass through unchanged.
+//
+// A Live source never waits for a node: camera/genicam (GigE Vision, USB3 Vision), camera/strips (line scan),
+// camera/rtsp (IP cameras) and the USB cameras of camera/video. camera/agent runs all sources of one computer.
 //
 // A source says what it knows of an image. It gives no frame a key: whoever sends numbers the frames, and an image
 // that is offered twice (a folder that is streamed again, a watched file that was not settled before a restart) is two
