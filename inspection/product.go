@@ -46,6 +46,8 @@ type LearningReport struct {
 	Active     VersionScore    `yaml:"active"`
 	Candidate  VersionScore    `yaml:"candidate"`
 	LostFrames []ResultID      `yaml:"lost,omitempty"` // defective frames that only the candidate passes
+	// Outliers are added frames that were learned as good although they are unlike most training images.
+	Outliers []ResultID `yaml:"outliers,omitempty"`
 }
 
 // FrameCounts counts frames by their operator's decision.

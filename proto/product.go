@@ -25,7 +25,8 @@ func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 		Added: fromFrameCounts(r.Added), HeldOut: fromFrameCounts(r.HeldOut),
 		Retracted: int32(r.Retracted), Disputed: int32(r.Disputed), Unusable: int32(r.Unusable),
 		Confirmed: int32(r.Confirmed), Passed: int32(r.Passed), Lost: plainStrings(r.LostFrames),
-		Active: fromVersionScore(r.Active), Candidate: fromVersionScore(r.Candidate),
+		Outliers: plainStrings(r.Outliers),
+		Active:   fromVersionScore(r.Active), Candidate: fromVersionScore(r.Candidate),
 	}
 }
 

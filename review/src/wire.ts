@@ -61,7 +61,7 @@ export interface VersionScore { falseCalls: number; missed: number; found: numbe
 export interface LearningReport {
   outcome: 'better' | 'corrected' | 'not_better' | 'loses_defects' | 'too_few'
   base: string; version: string; operators: string[]; added: FrameCounts; retracted: number; disputed: number; unusable: number
-  heldOut: FrameCounts; confirmed: number; passed: number; active: VersionScore; candidate: VersionScore; lost: string[]
+  heldOut: FrameCounts; confirmed: number; passed: number; active: VersionScore; candidate: VersionScore; lost: string[]; outliers: string[]
 }
 
 export interface Product {

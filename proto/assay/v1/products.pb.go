@@ -297,7 +297,10 @@ type LearningReport struct {
 	Active    *VersionScore `protobuf:"bytes,12,opt,name=active,proto3" json:"active,omitempty"`
 	Candidate *VersionScore `protobuf:"bytes,13,opt,name=candidate,proto3" json:"candidate,omitempty"`
 	// Result ids of defective frames that only the candidate passes.
-	Lost          []string `protobuf:"bytes,14,rep,name=lost,proto3" json:"lost,omitempty"`
+	Lost []string `protobuf:"bytes,14,rep,name=lost,proto3" json:"lost,omitempty"`
+	// Result ids of added frames that were learned as good although they are unlike most training images, such as an
+	// empty fixture. Frames like them will pass.
+	Outliers      []string `protobuf:"bytes,15,rep,name=outliers,proto3" json:"outliers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -426,6 +429,13 @@ func (x *LearningReport) GetCandidate() *VersionScore {
 func (x *LearningReport) GetLost() []string {
 	if x != nil {
 		return x.Lost
+	}
+	return nil
+}
+
+func (x *LearningReport) GetOutliers() []string {
+	if x != nil {
+		return x.Outliers
 	}
 	return nil
 }
@@ -903,7 +913,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\tlast_auto\x18\b \x01(\tR\blastAuto\"?\n" +
 	"\vFrameCounts\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xdb\x03\n" +
+	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xf7\x03\n" +
 	"\x0eLearningReport\x12\x18\n" +
 	"\aoutcome\x18\x01 \x01(\tR\aoutcome\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\tR\x04base\x12\x18\n" +
@@ -919,7 +929,8 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06passed\x18\v \x01(\x05R\x06passed\x12.\n" +
 	"\x06active\x18\f \x01(\v2\x16.assay.v1.VersionScoreR\x06active\x124\n" +
 	"\tcandidate\x18\r \x01(\v2\x16.assay.v1.VersionScoreR\tcandidate\x12\x12\n" +
-	"\x04lost\x18\x0e \x03(\tR\x04lost\"\x9f\x01\n" +
+	"\x04lost\x18\x0e \x03(\tR\x04lost\x12\x1a\n" +
+	"\boutliers\x18\x0f \x03(\tR\boutliers\"\x9f\x01\n" +
 	"\fVersionScore\x12\x1f\n" +
 	"\vfalse_calls\x18\x01 \x01(\x05R\n" +
 	"falseCalls\x12\x16\n" +
