@@ -108,10 +108,10 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 }
 
 // Deliveries returns the progress of each consumer.
-func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.WebhookStatus, err error) {
+func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatus, err error) {
 	for _, c := range o.consumers {
 		state := c.state()
-		d := inspection.WebhookStatus{
+		d := inspection.DeliveryStatus{
 			Name: state.Name, URL: c.redactedURL(), FailingSince: state.FailingSince, LastError: state.LastError,
 		}
 		if d.Behind, err = o.store.EventsAfter(ctx, state.Cursor); err != nil {
@@ -142,4 +142,14 @@ func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error 
 		return c.rewind(ctx, cursor)
 	}
 	return fmt.Errorf("webhook %q: %w: 'assay deliveries' lists them", name, inspection.ErrNotFound)
+}
+
+// Failing returns the consumers that accept nothing at present, without their backlog. It does not read the store.
+func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
+	for _, c := range o.consumers {
+		if state := c.state(); !state.FailingSince.IsZero() {
+			failing = append(failing, inspection.DeliveryStatus{Name: c.Name, FailingSince: state.FailingSince, LastError: state.LastError})
+		}
+	}
+	return failing
 }

@@ -128,9 +128,9 @@ func outbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (
 }
 
 // until waits for a state of the outbox's webhook.
-func until(t *testing.T, o *delivery.Outbox, is func(d inspection.WebhookStatus) bool) inspection.WebhookStatus {
+func until(t *testing.T, o *delivery.Outbox, is func(d inspection.DeliveryStatus) bool) inspection.DeliveryStatus {
 	t.Helper()
-	var all []inspection.WebhookStatus
+	var all []inspection.DeliveryStatus
 	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		var err error
 		if all, err = o.Deliveries(t.Context()); err != nil {
@@ -141,14 +141,14 @@ func until(t *testing.T, o *delivery.Outbox, is func(d inspection.WebhookStatus)
 		}
 	}
 	t.Fatalf("waited in vain, the webhook is at %+v", all)
-	return inspection.WebhookStatus{}
+	return inspection.DeliveryStatus{}
 }
 
 // heard waits until the outbox knows that all was taken: what the receiver has and the outbox knows not is sent again
 // after a restart.
 func heard(t *testing.T, o *delivery.Outbox) {
 	t.Helper()
-	until(t, o, func(d inspection.WebhookStatus) bool { return d.Behind == 0 })
+	until(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 })
 }
 
 var seq uint64
@@ -173,7 +173,7 @@ func TestPartsArriveOnceTheReceiverIsBack(t *testing.T) {
 	o, _ := outbox(t, s, m, inspection.PartQuery{})
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
-	if d := until(t, o, func(d inspection.WebhookStatus) bool { return !d.FailingSince.IsZero() }); d.Behind != 2 || !strings.Contains(d.LastError, "503") {
+	if d := until(t, o, func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() }); d.Behind != 2 || !strings.Contains(d.LastError, "503") {
 		t.Errorf("got %+v, want it 2 behind because of 503", d)
 	}
 	m.set(func(string) int { return http.StatusOK })

@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func failing(d inspection.WebhookStatus) bool { return !d.FailingSince.IsZero() }
+func failing(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() }
 
 func takeAll(string) int { return http.StatusOK }
 
@@ -41,7 +41,7 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 	m.set(func(string) int { return http.StatusBadRequest })
 	record(t, s, "A", inspection.Fail)
 	record(t, s, "B", inspection.Pass)
-	d := until(t, o, func(d inspection.WebhookStatus) bool {
+	d := until(t, o, func(d inspection.DeliveryStatus) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return d.Refused > 0 || m.tries["B"] > 6
@@ -74,7 +74,7 @@ func TestAPartThatAloneFailsIsSetAsideAndTriedAgain(t *testing.T) {
 		m.set(takeAll)
 		o, _ = outbox(t, s, m, inspection.PartQuery{})
 		m.has("C PASS", "BAD PASS")
-		until(t, o, func(d inspection.WebhookStatus) bool { return d.Refused == 0 })
+		until(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
 	}
 }
 
@@ -87,14 +87,14 @@ func TestARefusedLotDoesNotHoldTheNext(t *testing.T) {
 		record(t, s, fmt.Sprint("BAD", i), inspection.Pass)
 	}
 	next := 0
-	until(t, o, func(d inspection.WebhookStatus) bool {
+	until(t, o, func(d inspection.DeliveryStatus) bool {
 		next++
 		record(t, s, fmt.Sprint(next), inspection.Pass)
 		return d.Refused == lot
 	})
 	heard(t, o)
 	m.set(takeAll)
-	until(t, o, func(d inspection.WebhookStatus) bool { return d.Refused == 0 })
+	until(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	parts := map[string]bool{}
@@ -142,7 +142,7 @@ func TestAWebhookIgnoresTheProxy(t *testing.T) {
 	t.Cleanup(srv.Close)
 	// TestMain names a proxy. Go would not use it for 127.0.0.1; 0.0.0.0 reaches this machine too.
 	o := sendOne(t, delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)}, prometheus.NewRegistry())
-	if d := until(t, o, func(d inspection.WebhookStatus) bool { return failing(d) || d.Behind == 0 }); failing(d) {
+	if d := until(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 }); failing(d) {
 		t.Error(d.LastError)
 	}
 }

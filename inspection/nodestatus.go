@@ -50,8 +50,8 @@ type JoinSecrets struct {
 	RecordPassword []byte // contents of the password file
 }
 
-// WebhookStatus is the delivery state of one webhook.
-type WebhookStatus struct {
+// DeliveryStatus is the delivery state of one consumer: a webhook, a broker or a folder.
+type DeliveryStatus struct {
 	Name         string
 	URL          string    // without path and query
 	Behind       int       // undelivered parts, including those that the filter excludes
@@ -63,7 +63,7 @@ type WebhookStatus struct {
 
 // RefusedPart is a dead-letter entry: a revision of a part that a receiver rejected.
 type RefusedPart struct {
-	Consumer string // the webhook's name
+	Consumer string // the consumer's name
 	Part     ResultID
 	Revision uint64
 	Error    string

@@ -130,7 +130,7 @@ type JobOrders interface {
 
 // Deliveries reports on webhooks and replays them.
 type Deliveries interface {
-	Deliveries(ctx context.Context) ([]inspection.WebhookStatus, error)
+	Deliveries(ctx context.Context) ([]inspection.DeliveryStatus, error)
 	// Replay resends the parts with a frame at or after from. ErrNotFound for an unknown webhook.
 	Replay(ctx context.Context, name string, from time.Time) error
 }

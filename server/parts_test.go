@@ -86,8 +86,8 @@ func (p *parts) DisposePart(ctx context.Context, id inspection.ResultID, words .
 // deliveries is one webhook, called mes.
 type deliveries struct{}
 
-func (deliveries) Deliveries(context.Context) ([]inspection.WebhookStatus, error) {
-	return []inspection.WebhookStatus{{
+func (deliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, error) {
+	return []inspection.DeliveryStatus{{
 		Name: "mes", URL: "http://mes/", Behind: 7, FailingSince: time.Unix(5, 0), LastError: "503", Refused: 1,
 		Latest: []inspection.RefusedPart{{Part: partID, Revision: 3, Error: "422", At: time.Unix(6, 0)}},
 	}}, nil

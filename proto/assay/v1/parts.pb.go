@@ -1338,11 +1338,11 @@ func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
 	return nil
 }
 
-// A webhook of the node's configuration.
+// A consumer of the node's configuration.
 type Delivery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Scheme, host and port only: path and query may be secret.
+	// Scheme, host and port only: path and query may be secret. For a folder, "file:" and its path.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// Parts not yet delivered, including those that its filter will exclude.
 	Behind int32 `protobuf:"varint,3,opt,name=behind,proto3" json:"behind,omitempty"`

@@ -55,9 +55,9 @@ type PartServiceClient interface {
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
 	ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error)
-	// Lists the webhooks and their backlog.
+	// Lists the consumers (webhooks, brokers, folders) and their backlog.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
-	// Resends parts to a webhook. NOT_FOUND for an unknown name.
+	// Resends parts to a consumer. NOT_FOUND for an unknown name.
 	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
 }
 
@@ -193,9 +193,9 @@ type PartServiceServer interface {
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
 	ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error)
-	// Lists the webhooks and their backlog.
+	// Lists the consumers (webhooks, brokers, folders) and their backlog.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
-	// Resends parts to a webhook. NOT_FOUND for an unknown name.
+	// Resends parts to a consumer. NOT_FOUND for an unknown name.
 	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
 	mustEmbedUnimplementedPartServiceServer()
 }
