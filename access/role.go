@@ -18,7 +18,7 @@ const (
 	Viewer   Role = "viewer"   // reads results, images, recipes and models
 	MES      Role = "mes"      // reads like a viewer, and sets job orders and serials
 	Reviewer Role = "reviewer" // decides which defects are real
-	Engineer Role = "engineer" // uploads and activates models
+	Engineer Role = "engineer" // manages models, and decides held parts
 	Admin    Role = "admin"    // everything, including credentials
 )
 
@@ -57,7 +57,7 @@ var rights = map[Role][]Right{
 	Viewer:   {Observe, Read},
 	MES:      {Observe, Read, Assign},
 	Reviewer: {Observe, Read, Decide},
-	Engineer: {Observe, Read, Manage},
+	Engineer: {Observe, Read, Decide, Manage},
 	Invited:  {Join},
 	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage},
 	Node:     {Observe, Read, Peer},

@@ -19,7 +19,7 @@ func TestRights(t *testing.T) {
 		access.Viewer:   {access.Observe, access.Read, access.Known},
 		access.MES:      {access.Observe, access.Read, access.Assign, access.Known},
 		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Known},
-		access.Engineer: {access.Observe, access.Read, access.Manage, access.Known},
+		access.Engineer: {access.Observe, access.Read, access.Decide, access.Manage, access.Known},
 		access.Node:     {access.Observe, access.Read, access.Peer, access.Known},
 		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.Known},
 		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer }),

@@ -41,12 +41,14 @@ type Disposition struct {
 	At       time.Time `json:"at"` // time of recording; not used for ordering
 	// Revision is that of the result, or of the part, as the author saw it; 0 where none was stated. See Admit.
 	Revision uint64 `json:"revision,omitempty"`
+	// Bulk is the id of the bulk decision that this is part of, or empty. See IndividualDispositions.
+	Bulk string `json:"bulk,omitempty"`
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that d breaks by itself, or nil.
 func (d Disposition) Validate() error {
 	for _, f := range [...]struct{ field, value string }{
-		{"operator", d.Operator}, {"id", d.ID}, {"of", d.Of}, {"class", d.Class}, {"code", d.Code},
+		{"operator", d.Operator}, {"id", d.ID}, {"of", d.Of}, {"class", d.Class}, {"code", d.Code}, {"bulk", d.Bulk},
 	} {
 		if err := ValidName(f.field, f.value); err != nil {
 			return err

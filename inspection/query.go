@@ -13,6 +13,9 @@ type Query struct {
 	From, To                       time.Time // by time of receipt, From inclusive, To exclusive
 	Simulated                      SimulatedFilter
 	Open                           bool // only results that await review, see NeedsReview
+	Held                           bool `json:",omitempty"` // only results that wait for an engineer, see IsHeld
+	Decided                        bool `json:",omitempty"` // only results with an active disposition
+	Flagged                        bool `json:",omitempty"` // only results that are not PASS or ever had a disposition
 	// Lines restricts the query to the lines that the caller may see. Empty: all.
 	Lines []string `json:",omitempty"`
 
@@ -38,5 +41,5 @@ const DefaultLimit = 100
 type Page struct {
 	Results []Result
 	Next    string // cursor of the next page; empty at the end
-	Left    int    // with Query.Open: how many results pass the filter, on all pages
+	Left    int    // with Query.Open or Held: how many results pass the filter, on all pages
 }

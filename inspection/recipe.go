@@ -9,6 +9,8 @@ type Recipe struct {
 	Revision int
 	Digest   string // SHA-256 over YAML and template images, hexadecimal
 
+	Noun map[string]string // what the review page calls a part, by language tag; absent: "part"
+
 	Model     ModelSelector
 	Reference ReferenceSpec
 	Image     ImageLimits

@@ -24,6 +24,7 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 		Verdicts: mapSlice(f.GetVerdicts(), ToVerdict), DefectClass: f.GetDefectClass(),
 		From: ToTime(f.GetFrom()), To: ToTime(f.GetTo()),
 		Simulated: inspection.SimulatedFilter(known(f.GetSimulated(), assayv1.Simulated_name)), Open: f.GetOpen(), Lines: f.GetLines(),
+		Held: f.GetHeld(), Decided: f.GetDecided(), Flagged: f.GetFlagged(),
 	}
 	for _, v := range f.GetVerdicts() {
 		if known(v, assayv1.Verdict_name) != v {

@@ -27,6 +27,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 		IsSimulated:  f.Simulated,
 		Node:         r.Node,
 		Number:       r.Number,
+		Superseded:   r.Superseded,
 	}
 }
 
@@ -51,6 +52,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 		Revision:     m.GetRevision(),
 		Node:         m.GetNode(),
 		Number:       m.GetNumber(),
+		Superseded:   m.GetSuperseded(),
 	}
 	if f != nil && f.Encoder != nil {
 		encoder := *f.Encoder
@@ -91,6 +93,7 @@ func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 	return &assayv1.Disposition{
 		Id: d.ID, Kind: string(d.Kind), Judgement: fromInt(d.Judgement), DefectId: fromInt(d.DefectID), Of: d.Of, Class: d.Class, Code: d.Code,
 		Box: fromOptionalBox(d.Box), Blind: d.Blind, Operator: d.Operator, Comment: d.Comment, At: FromTime(d.At), Revision: d.Revision,
+		Bulk: d.Bulk,
 	}
 }
 
@@ -106,7 +109,7 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 	return inspection.Disposition{
 		ID: d.GetId(), Kind: inspection.DispositionKind(d.GetKind()), Judgement: int(d.GetJudgement()), DefectID: int(d.GetDefectId()),
 		Of: d.GetOf(), Class: d.GetClass(), Code: d.GetCode(), Box: ToBox(d.GetBox()), Blind: d.GetBlind(),
-		Operator: d.GetOperator(), Comment: d.GetComment(), At: ToTime(d.GetAt()), Revision: d.GetRevision(),
+		Operator: d.GetOperator(), Comment: d.GetComment(), At: ToTime(d.GetAt()), Revision: d.GetRevision(), Bulk: d.GetBulk(),
 	}
 }
 

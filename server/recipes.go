@@ -62,7 +62,7 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		Ref: proto.FromRecipeRef(r.Ref()), ModelSelector: r.Model.String(), Model: proto.FromModelRef(st.Model),
 		Fallback: proto.FromVerdict(r.Fallback), Budget: proto.FromDuration(r.Budget), Views: r.Views, ReportAt: r.ReportAt,
 		References: slices.Sorted(maps.Keys(r.Reference.Templates)), Ready: st.Ready, Loading: st.Loading, Message: st.Message, Imported: proto.FromTime(st.Imported),
-		PxPerMm: r.PxPerMM, Classes: map[string]*assayv1.ClassRule{},
+		PxPerMm: r.PxPerMM, Noun: r.Noun, Classes: map[string]*assayv1.ClassRule{},
 	}
 	for class, c := range r.Classes {
 		out.Classes[class] = &assayv1.ClassRule{

@@ -67,7 +67,7 @@ func read(source string, data []byte) *draft {
 		return d
 	}
 	d.root = d.object(n, "", "name", "model", "reference", "image", "tiling", "px_per_mm", "regions", "classes", "report_at",
-		"max_candidates", "max_defects", "views", "part_timeout", "budget", "fallback", "keep", "learn")
+		"max_candidates", "max_defects", "views", "part_timeout", "budget", "fallback", "keep", "learn", "noun")
 	if n.Kind != yaml.MappingNode {
 		return d
 	}
@@ -294,6 +294,9 @@ func (d *draft) policies() {
 	if d.recipe.AutoLearn && d.recipe.Model.Version != "" {
 		d.fail(d.root.at("learn"), "learn", "name the model without a version, or remove the line",
 			"auto has no effect on %s", d.recipe.Model)
+	}
+	if n := d.root.fields["noun"]; n != nil {
+		d.recipe.Noun = d.labels(d.object(n, "noun"))
 	}
 	if n := d.root.fields["keep"]; n != nil {
 		d.keep(d.object(n, "keep", "pass"))

@@ -25,5 +25,6 @@ func fromFilter(q inspection.Query) *assayv1.ResultFilter {
 		Verdicts: verdicts, DefectClass: q.DefectClass,
 		From: proto.FromTime(q.From), To: proto.FromTime(q.To),
 		Simulated: assayv1.Simulated(q.Simulated), Open: q.Open, Lines: q.Lines,
+		Held: q.Held, Decided: q.Decided, Flagged: q.Flagged,
 	}
 }

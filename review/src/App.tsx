@@ -6,10 +6,10 @@ import { Help, LoginDialog, LogoutDialog, MissedDialog, Nodes, NoteDialog, WhoDi
 import { Footer } from './Footer.tsx'
 import type { Command } from './keys.ts'
 import { pictureOf, referenceOf, viewURL } from './node.ts'
-import { useRoute } from './products/hooks.ts'
 import { Products } from './products/Products.tsx'
 import { Queue } from './Queue.tsx'
 import { nextOpen } from './queue.ts'
+import { useRoute } from './route.ts'
 import { operator, setOperator, useSettings } from './settings.ts'
 import { Stage, type Layers } from './Stage.tsx'
 import type { Station } from './station.ts'
@@ -20,6 +20,7 @@ import { TopBar } from './TopBar.tsx'
 import { useKeys } from './useKeys.ts'
 import { useLook } from './useLook.ts'
 import { useMe } from './useMe.ts'
+import { actions, views, type Action } from './views.ts'
 import { Why } from './Why.tsx'
 import type { Box } from './wire.ts'
 
@@ -37,7 +38,9 @@ export function App({ station }: { station: Station }) {
   const who = me ? me.name || (operator() && name) : ''
   useEffect(() => station.setAuthor(who), [station, who])
   const route = useRoute(), mayTeach = !!me && ['engineer', 'admin', 'local'].includes(me.role) && !me.lines.length
-  const teaching = mayTeach && route.startsWith('products')
+  const offered = <T extends Pick<Action, 'allowed'>>(all: T[]) => all.filter(v => me && (v.allowed?.(me) ?? true))
+  const view = offered(views).find(v => v.name === route.view), [action, setAction] = useState<Action>()
+  const products = mayTeach && route.view.startsWith('products'), teaching = products || !!view
   const [dialog, setDialog] = useState<'' | 'help' | 'nodes' | 'note' | 'who' | 'light'>('')
   const [layers, setLayers] = useState(asTaken)
   const [drawing, setDrawing] = useState(false) // the box of a missed defect
@@ -95,7 +98,7 @@ export function App({ station }: { station: Station }) {
   return <StationContext value={shared}>
     {/* A click leaves the focus where it was, so that Space stays the reference's key. */}
     <div className="page" onMouseDown={e => { if ((e.target as Element).closest('button, .tab')) e.preventDefault() }}>
-      <TopBar who={who} settings={settings} mayTeach={mayTeach} teaching={teaching} onWho={() => setDialog('who')} onNodes={() => setDialog('nodes')} />
+      <TopBar who={who} settings={settings} mayTeach={mayTeach} at={view?.name ?? (products ? 'products' : 'queue')} views={offered(views)} actions={offered(actions)} onAction={setAction} onWho={() => setDialog('who')} onNodes={() => setDialog('nodes')} />
       <Banner teaching={teaching} />
       {!teaching && <main>
         <StillQueue />
@@ -110,8 +113,10 @@ export function App({ station }: { station: Station }) {
         </> : <div className="idle" role="status">{s.loading ? <p>{t.loading}</p> : <><h1>{t.idle}</h1><p>{t.idleNext}</p></>}</div>}
       </main>}
       {!teaching && <Footer obey={obey} />}
-      {mayTeach && <StillProducts route={teaching ? route : undefined} who={who} />}
+      {mayTeach && <StillProducts route={products ? route.view + (route.path && `/${route.path}`) : undefined} who={who} />}
+      {view && me && <view.Component route={route} me={me} who={who} />}
     </div>
+    {action && me && <action.Component route={route} me={me} who={who} onClose={() => setAction(undefined)} />}
     {dialog === 'help' && <Help onClose={close} />}
     {dialog === 'nodes' && <Nodes onClose={close} />}
     {missed && s.current?.id === missed.on && <MissedDialog board={s.current} box={missed.box} onClose={() => setMissed(undefined)} />}

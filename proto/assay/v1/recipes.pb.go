@@ -49,8 +49,10 @@ type Recipe struct {
 	// What counts as a defect, by the model's label; "*" applies to every other label.
 	Classes map[string]*ClassRule `protobuf:"bytes,13,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// By view; "*" stands for every other view. Empty where the recipe states none.
-	PxPerMm       map[string]float64 `protobuf:"bytes,14,rep,name=px_per_mm,json=pxPerMm,proto3" json:"px_per_mm,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
-	Regions       []*Region          `protobuf:"bytes,15,rep,name=regions,proto3" json:"regions,omitempty"`
+	PxPerMm map[string]float64 `protobuf:"bytes,14,rep,name=px_per_mm,json=pxPerMm,proto3" json:"px_per_mm,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	Regions []*Region          `protobuf:"bytes,15,rep,name=regions,proto3" json:"regions,omitempty"`
+	// What the review page calls a part, by language tag: en, zh-CN.
+	Noun          map[string]string `protobuf:"bytes,20,rep,name=noun,proto3" json:"noun,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -186,6 +188,13 @@ func (x *Recipe) GetPxPerMm() map[string]float64 {
 func (x *Recipe) GetRegions() []*Region {
 	if x != nil {
 		return x.Regions
+	}
+	return nil
+}
+
+func (x *Recipe) GetNoun() map[string]string {
+	if x != nil {
+		return x.Noun
 	}
 	return nil
 }
@@ -638,7 +647,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x05\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcd\x06\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -657,13 +666,17 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\aloading\x18\f \x01(\bR\aloading\x127\n" +
 	"\aclasses\x18\r \x03(\v2\x1d.assay.v1.Recipe.ClassesEntryR\aclasses\x129\n" +
 	"\tpx_per_mm\x18\x0e \x03(\v2\x1d.assay.v1.Recipe.PxPerMmEntryR\apxPerMm\x12*\n" +
-	"\aregions\x18\x0f \x03(\v2\x10.assay.v1.RegionR\aregions\x1aO\n" +
+	"\aregions\x18\x0f \x03(\v2\x10.assay.v1.RegionR\aregions\x12.\n" +
+	"\x04noun\x18\x14 \x03(\v2\x1a.assay.v1.Recipe.NounEntryR\x04noun\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
 	"\fPxPerMmEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\"\xde\x02\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a7\n" +
+	"\tNounEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xde\x02\n" +
 	"\tClassRule\x12\x16\n" +
 	"\x06ignore\x18\x01 \x01(\bR\x06ignore\x12\x1b\n" +
 	"\treview_at\x18\x02 \x01(\x01R\breviewAt\x12\x1b\n" +
@@ -712,7 +725,7 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                // 0: assay.v1.Recipe
 	(*ClassRule)(nil),             // 1: assay.v1.ClassRule
@@ -724,36 +737,38 @@ var file_assay_v1_recipes_proto_goTypes = []any{
 	(*GetRecipeResponse)(nil),     // 7: assay.v1.GetRecipeResponse
 	nil,                           // 8: assay.v1.Recipe.ClassesEntry
 	nil,                           // 9: assay.v1.Recipe.PxPerMmEntry
-	nil,                           // 10: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),             // 11: assay.v1.RecipeRef
-	(*ModelRef)(nil),              // 12: assay.v1.ModelRef
-	(Verdict)(0),                  // 13: assay.v1.Verdict
-	(*durationpb.Duration)(nil),   // 14: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
+	nil,                           // 10: assay.v1.Recipe.NounEntry
+	nil,                           // 11: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),             // 12: assay.v1.RecipeRef
+	(*ModelRef)(nil),              // 13: assay.v1.ModelRef
+	(Verdict)(0),                  // 14: assay.v1.Verdict
+	(*durationpb.Duration)(nil),   // 15: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	11, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	12, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	13, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	14, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	15, // 4: assay.v1.Recipe.imported:type_name -> google.protobuf.Timestamp
+	12, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	13, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	14, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	15, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	16, // 4: assay.v1.Recipe.imported:type_name -> google.protobuf.Timestamp
 	8,  // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
 	9,  // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
 	2,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	10, // 8: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	3,  // 9: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	0,  // 10: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	0,  // 11: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	1,  // 12: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	4,  // 13: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	6,  // 14: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	5,  // 15: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	7,  // 16: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	15, // [15:17] is the sub-list for method output_type
-	13, // [13:15] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	10, // 8: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	11, // 9: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	3,  // 10: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	0,  // 11: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	0,  // 12: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	1,  // 13: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	4,  // 14: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	6,  // 15: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	5,  // 16: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	7,  // 17: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	16, // [16:18] is the sub-list for method output_type
+	14, // [14:16] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -768,7 +783,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

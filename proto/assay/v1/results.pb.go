@@ -94,7 +94,9 @@ type Result struct {
 	// Name of the node that recorded the frame and has its image.
 	Node string `protobuf:"bytes,14,opt,name=node,proto3" json:"node,omitempty"`
 	// Rises in the order of recording.
-	Number        int64 `protobuf:"varint,15,opt,name=number,proto3" json:"number,omitempty"`
+	Number int64 `protobuf:"varint,15,opt,name=number,proto3" json:"number,omitempty"`
+	// It would await review, but a later run of its serial has replaced its run.
+	Superseded    bool `protobuf:"varint,16,opt,name=superseded,proto3" json:"superseded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -225,6 +227,13 @@ func (x *Result) GetNumber() int64 {
 		return x.Number
 	}
 	return 0
+}
+
+func (x *Result) GetSuperseded() bool {
+	if x != nil {
+		return x.Superseded
+	}
+	return false
 }
 
 // The frame's metadata.
@@ -577,7 +586,9 @@ type Disposition struct {
 	// The operator had not seen the model's verdict.
 	Blind bool `protobuf:"varint,12,opt,name=blind,proto3" json:"blind,omitempty"`
 	// The revision of the result, or of its part, that the author saw; 0 where none was stated.
-	Revision      uint64 `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision uint64 `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The id of the bulk decision that this is part of, or empty. A bulk decision sets the verdict but is no label.
+	Bulk          string `protobuf:"bytes,14,opt,name=bulk,proto3" json:"bulk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -701,6 +712,13 @@ func (x *Disposition) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *Disposition) GetBulk() string {
+	if x != nil {
+		return x.Bulk
+	}
+	return ""
 }
 
 // A disposition to be recorded. See Disposition for the fields.
@@ -1081,10 +1099,16 @@ type ResultFilter struct {
 	To        *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=to,proto3" json:"to,omitempty"`
 	Simulated Simulated              `protobuf:"varint,17,opt,name=simulated,proto3,enum=assay.v1.Simulated" json:"simulated,omitempty"`
 	// Only results that await review: the whole frame has no disposition, and either a called defect has none, or the
-	// verdict is neither PASS nor an operator's.
+	// verdict is neither PASS nor an operator's. Superseded runs are left out.
 	Open bool `protobuf:"varint,18,opt,name=open,proto3" json:"open,omitempty"`
 	// Restricts to these lines, in addition to `line`. Empty: all.
-	Lines         []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
+	Lines []string `protobuf:"bytes,20,rep,name=lines,proto3" json:"lines,omitempty"`
+	// Only results that wait for an engineer: their last whole-frame disposition is inconclusive.
+	Held bool `protobuf:"varint,21,opt,name=held,proto3" json:"held,omitempty"`
+	// Only results with a disposition that was not withdrawn.
+	Decided bool `protobuf:"varint,22,opt,name=decided,proto3" json:"decided,omitempty"`
+	// Only results that are not PASS or ever had a disposition. A watch with it sees results enter and leave the queue.
+	Flagged       bool `protobuf:"varint,23,opt,name=flagged,proto3" json:"flagged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1252,6 +1276,27 @@ func (x *ResultFilter) GetLines() []string {
 	return nil
 }
 
+func (x *ResultFilter) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+func (x *ResultFilter) GetDecided() bool {
+	if x != nil {
+		return x.Decided
+	}
+	return false
+}
+
+func (x *ResultFilter) GetFlagged() bool {
+	if x != nil {
+		return x.Flagged
+	}
+	return false
+}
+
 type ListResultsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Filter *ResultFilter          `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
@@ -1328,7 +1373,7 @@ type ListResultsResponse struct {
 	Results []*Result              `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
 	// Empty at the end.
 	NextCursor string `protobuf:"bytes,2,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
-	// With filter.open: how many results pass the filter now, on all pages. Otherwise 0.
+	// With filter.open or held: how many results pass the filter now, on all pages. Otherwise 0.
 	Left          int32 `protobuf:"varint,3,opt,name=left,proto3" json:"left,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1495,7 +1540,7 @@ var File_assay_v1_results_proto protoreflect.FileDescriptor
 
 const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x04\n" +
+	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf7\x04\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
 	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x12.\n" +
@@ -1513,7 +1558,10 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\brevision\x18\v \x01(\x04R\brevision\x12!\n" +
 	"\fis_simulated\x18\f \x01(\bR\visSimulated\x12\x12\n" +
 	"\x04node\x18\x0e \x01(\tR\x04node\x12\x16\n" +
-	"\x06number\x18\x0f \x01(\x03R\x06numberJ\x04\b\r\x10\x0eR\n" +
+	"\x06number\x18\x0f \x01(\x03R\x06number\x12\x1e\n" +
+	"\n" +
+	"superseded\x18\x10 \x01(\bR\n" +
+	"supersededJ\x04\b\r\x10\x0eR\n" +
 	"is_partial\"\x84\x03\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
@@ -1549,7 +1597,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12*\n" +
-	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xdb\x02\n" +
+	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xef\x02\n" +
 	"\vDisposition\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tjudgement\x18\x02 \x01(\x05R\tjudgement\x12\x1b\n" +
@@ -1564,7 +1612,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	" \x01(\tR\x04code\x12\x1f\n" +
 	"\x03box\x18\v \x01(\v2\r.assay.v1.BoxR\x03box\x12\x14\n" +
 	"\x05blind\x18\f \x01(\bR\x05blind\x12\x1a\n" +
-	"\brevision\x18\r \x01(\x04R\brevision\"\x8c\x02\n" +
+	"\brevision\x18\r \x01(\x04R\brevision\x12\x12\n" +
+	"\x04bulk\x18\x0e \x01(\tR\x04bulk\"\x8c\x02\n" +
 	"\x04Word\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1c\n" +
@@ -1591,7 +1640,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"with_image\x18\x03 \x01(\bR\twithImageJ\x04\b\x04\x10\x05R\tthis_node\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\fR\x05image\"\xc6\x04\n" +
+	"\x05image\x18\x02 \x01(\fR\x05image\"\x8e\x05\n" +
 	"\fResultFilter\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x15\n" +
 	"\x06run_id\x18\x02 \x01(\tR\x05runId\x12\x10\n" +
@@ -1613,7 +1662,10 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x02to\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x121\n" +
 	"\tsimulated\x18\x11 \x01(\x0e2\x13.assay.v1.SimulatedR\tsimulated\x12\x12\n" +
 	"\x04open\x18\x12 \x01(\bR\x04open\x12\x14\n" +
-	"\x05lines\x18\x14 \x03(\tR\x05lines\"\xa8\x01\n" +
+	"\x05lines\x18\x14 \x03(\tR\x05lines\x12\x12\n" +
+	"\x04held\x18\x15 \x01(\bR\x04held\x12\x18\n" +
+	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
+	"\aflagged\x18\x17 \x01(\bR\aflagged\"\xa8\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x16\n" +

@@ -1,16 +1,8 @@
-import { useEffect, useState, useSyncExternalStore } from 'react'
+import { useEffect, useState } from 'react'
 import { useStation } from '../context.ts'
 import { productTexts } from './text.ts'
 
 export const useText = () => productTexts[useStation().language]
-
-const onHashChange = (changed: () => void) => {
-  addEventListener('hashchange', changed)
-  return () => removeEventListener('hashchange', changed)
-}
-
-/** The URL's fragment, such as "products/bottle". The node serves the page at "/" only. */
-export const useRoute = () => useSyncExternalStore(onHashChange, () => location.hash.slice(1))
 
 /** Calls load now, after each pause (milliseconds), and when key changes. A failure keeps the last value. */
 export function usePolled<T>(load: () => Promise<T>, pause: number, key: unknown): { value?: T; error?: string } {

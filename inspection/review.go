@@ -1,0 +1,38 @@
+package inspection
+
+import (
+	"slices"
+	"time"
+)
+
+// ClaimDuration is how long a Claim lasts unless it is renewed.
+const ClaimDuration = time.Minute
+
+// Claim says who is reviewing a result, so that others skip its part. It is advisory: it refuses no disposition.
+type Claim struct {
+	Result   ResultID
+	Operator string
+	Client   string        // distinguishes the screens of one operator; may be empty
+	Left     time.Duration // until it expires
+}
+
+// BulkTarget is one result of a bulk decision.
+type BulkTarget struct {
+	ID       ResultID
+	Revision uint64 // as it was when it was selected
+}
+
+// BulkOutcome says what became of the results of a bulk decision, or of its withdrawal.
+type BulkOutcome struct {
+	Recorded int        // including those that an earlier attempt recorded
+	Skipped  []ResultID // changed since they were selected, or not found
+}
+
+// IsHeld reports whether a frame waits for an engineer: its last active whole-frame disposition is Inconclusive.
+func IsHeld(ds []Disposition) bool { return applyDispositions(ds).frame == Inconclusive }
+
+// IndividualDispositions returns the active dispositions that are not part of a bulk decision. Only these are ground
+// truth for learning, exported labels, and counts of real and false calls.
+func IndividualDispositions(ds []Disposition) []Disposition {
+	return slices.DeleteFunc(ActiveDispositions(ds), func(d Disposition) bool { return d.Bulk != "" })
+}

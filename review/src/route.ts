@@ -1,0 +1,61 @@
+// The URL's fragment, "#VIEW[/PATH][?PARAMS]", is the page's state. The node serves the page at "/" only.
+import { useMemo, useSyncExternalStore } from 'react'
+
+export type Params = Record<string, string | undefined>
+export interface Route { view: string; path: string; params: Params }
+
+export const filterNames = ['serial', 'line', 'station', 'recipe', 'class', 'lot', 'day', 'from', 'to', 'verdict', 'decision'] as const
+/** Selects the results of a list. See "Links" in docs/review.md. */
+export type Filter = Partial<Record<(typeof filterNames)[number], string>>
+
+export function parseRoute(fragment: string): Route {
+  const [, view, path = '', query = ''] = /^#?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(fragment)!
+  // A plus sign stays one: serials and time zones contain it, and an MES may not escape it.
+  return { view: view || 'queue', path: decoded(path), params: Object.fromEntries(new URLSearchParams(query.replaceAll('+', '%2B'))) }
+}
+
+function decoded(text: string): string {
+  try { return decodeURIComponent(text) } catch { return text }
+}
+
+/** The link to a view. Empty parameters are left out. */
+export function href(view: string, params: Params = {}): string {
+  const query = Object.entries(params).flatMap(([name, value]) => (value ? [`${name}=${encodeURIComponent(value)}`] : [])).join('&')
+  return `#${view}${query && `?${query}`}`
+}
+
+/** Opens a view. With replace, the Back button skips the present one. */
+export function go(view: string, params: Params = {}, replace = false): void {
+  if (replace) location.replace(href(view, params))
+  else location.hash = href(view, params)
+}
+
+const onHashChange = (changed: () => void) => {
+  addEventListener('hashchange', changed)
+  return () => removeEventListener('hashchange', changed)
+}
+
+export function useRoute(): Route {
+  const fragment = useSyncExternalStore(onHashChange, () => location.hash)
+  return useMemo(() => parseRoute(fragment), [fragment])
+}
+
+export const filterOf = (params: Params): Filter => Object.fromEntries(filterNames.flatMap(name => (params[name] ? [[name, params[name]]] : [])))
+
+/** Local midnight, so many days after a day. A malformed day is returned as it is, for the node to refuse. */
+function midnight(day: string, later: number): string {
+  const at = new Date(`${day}T00:00:00`)
+  at.setDate(at.getDate() + later)
+  return Number.isNaN(at.getTime()) ? day : at.toISOString()
+}
+
+/** A filter as parameters of GET /v1/results, without its decision. */
+export function apiFilter(f: Filter): URLSearchParams {
+  const named = {
+    serial: f.serial, line: f.line, station: f.station, recipe: f.recipe, lot: f.lot,
+    defect_class: f.decision === 'escape' ? '' : f.class, // no model called a missed defect
+    from: f.from || (f.day && midnight(f.day, 0)), to: f.to || (f.day && midnight(f.day, 1)),
+  }
+  const verdicts = f.verdict?.split(',').map(v => ['verdict', v]) ?? []
+  return new URLSearchParams([...Object.entries(named), ...verdicts].filter((p): p is [string, string] => !!p[1]))
+}

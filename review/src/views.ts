@@ -1,0 +1,22 @@
+// The views and dialogs that the top bar offers beside the review lists. Each lives in a folder of its own.
+import type { ComponentType } from 'react'
+import type { Me } from './node.ts'
+import type { Route } from './route.ts'
+import type { Language } from './text.ts'
+
+/** who is the name under which changes are recorded. */
+export interface ViewProps { route: Route; me: Me; who: string }
+
+interface Entry { name: string; title: Record<Language, string>; /** Absent: everybody. */ allowed?(me: Me): boolean }
+
+/** A tab at "#name". Its component renders a main element. */
+export interface View extends Entry { Component: ComponentType<ViewProps> }
+
+/** A button that opens a dialog. */
+export interface Action extends Entry { Icon: ComponentType<{ size?: number }>; Component: ComponentType<ViewProps & { onClose(): void }> }
+
+export const views: View[] = [
+]
+
+export const actions: Action[] = [
+]
