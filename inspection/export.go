@@ -1,0 +1,14 @@
+package inspection
+
+// ExportRequest selects the content and format of an export. See docs/export.md.
+type ExportRequest struct {
+	Table  string // parts, results, defects or labels
+	Format string // csv, ndjson or parquet; for labels coco or yolo
+	Query  Query  // its page and order do not matter
+}
+
+// ExportSummary describes a complete export.
+type ExportSummary struct {
+	Rows    int64            // for labels: images
+	LeftOut map[string]int64 // for labels: results with a disposition that are no training data, by reason
+}

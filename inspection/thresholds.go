@@ -1,0 +1,106 @@
+package inspection
+
+import "time"
+
+// Thresholds are the scores from which a class gives REVIEW and FAIL. RejectAt may be NeverReject.
+type Thresholds struct{ ReviewAt, RejectAt float64 }
+
+// Truth is what operators found a part to be, from the viewpoint of one class.
+type Truth string
+
+// The truths.
+const (
+	TruthUndecided   Truth = "undecided"
+	TruthGood        Truth = "good"
+	TruthDefective   Truth = "defective"
+	TruthOtherDefect Truth = "other_defect" // defective, but not known to have a defect of this class
+)
+
+// NoScore stands for a score that was not recorded. It reaches no threshold.
+const NoScore = -1
+
+// ScoredPart holds what decides a part's verdict under any thresholds of one class.
+type ScoredPart struct {
+	ID     ResultID
+	Serial string
+	Truth  Truth
+
+	Score       float64 // the highest that the recipe's regions and sizes admit, or NoScore
+	DefectScore float64 // the highest at a defect that operators found, or NoScore
+	CountScore  float64 // a count limit fails the part if this reaches review_at, or NoScore
+	Floor       float64 // scores below it were not recorded
+
+	Others        Verdict // by the other classes alone
+	FoundByOthers bool    // another class calls a defect that operators found
+}
+
+// Verdict returns what the part would get.
+func (p ScoredPart) Verdict(t Thresholds) Verdict {
+	switch {
+	case reaches(p.Score, t.RejectAt), reaches(p.CountScore, t.ReviewAt):
+		return Fail
+	case reaches(p.Score, t.ReviewAt):
+		return Strictest(Review, p.Others)
+	}
+	return p.Others
+}
+
+// Missed reports whether the part is defective and none of its defects would be called. A false call elsewhere on the
+// part does not help: an operator would clear it.
+func (p ScoredPart) Missed(t Thresholds) bool {
+	return (p.Truth == TruthDefective || p.Truth == TruthOtherDefect) && !p.FoundByOthers && !reaches(p.DefectScore, t.ReviewAt)
+}
+
+// ThresholdOutcome counts parts by what would have happened to them.
+type ThresholdOutcome struct {
+	Thresholds
+	Pass, Review, Fail int
+	Unknown            int // depends on scores that were not recorded; with the three above, all parts
+	Missed             int // see ScoredPart.Missed
+	FalseCalls         int // good, and REVIEW or FAIL
+	FalseRejects       int // good, and FAIL
+	Saved              int // good, called by the current thresholds, and PASS by these
+	UndecidedReleased  int // undecided, called by the current thresholds, and PASS by these
+}
+
+// ClassScores shows how parts scored under one entry of a recipe's classes.
+type ClassScores struct {
+	Class    string
+	Parts    []ScoredPart // newest first
+	Current  ThresholdOutcome
+	Proposal *ThresholdOutcome // nil: there are too few operator decisions
+}
+
+// ScoreReport shows how the last parts of a recipe scored.
+type ScoreReport struct {
+	Recipe  RecipeRef
+	Model   ModelRef
+	Classes []ClassScores // by name, without ignored ones
+	History []string      // the changes of thresholds that the recipe's text lists, newest first
+
+	Parts         int // that were read; the next three are left out of Classes
+	NotJudged     int // incomplete, or a frame got a fallback or was refused
+	OtherModel    int // scored by another model version
+	OtherSettings int // scored with another template, alignment or tiling
+}
+
+// ThresholdChange asks for new thresholds of one class.
+type ThresholdChange struct {
+	Recipe      string
+	Digest      string // of the revision that the author saw
+	ModelDigest string // of the version whose scores the author saw; empty: not checked
+	Class       string
+	To          Thresholds
+	By, Reason  string
+	At          time.Time
+	DryRun      bool // check everything and write nothing
+}
+
+// ThresholdsSaved is the outcome of a valid ThresholdChange.
+type ThresholdsSaved struct {
+	File     string   // within recipes.dir
+	Lines    string   // the lines of the file that are new or changed
+	Written  []string // the nodes whose file has the change
+	Problems []string // why other nodes lack it, each with its remedy
+	Revision int      // that is in force with the change on this node; 0: none
+}
