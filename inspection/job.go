@@ -31,6 +31,7 @@ type Job struct {
 	Deadline   time.Time // monotonic: when the verdict must be out; zero means never
 	OrderDoubt string    // why the job order is ambiguous; if set, the frame is not judged
 	Repeated   bool      // the camera froze before this node started, see frozen.Baseline
+	ArmDoubt   string    // why the frame may show another part than the armed one; if set, it is not judged
 }
 
 // Inspector judges a frame. The engine, the router and a peer implement it and may wrap each other. Inspect returns a

@@ -86,6 +86,7 @@ const (
 	ReasonUnknownRecipe Reason = "UNKNOWN_RECIPE"  // the frame names a recipe that this node does not have
 	// the image may have been taken under a job order with another recipe
 	ReasonChangeover    Reason = "CHANGEOVER"
+	ReasonArming        Reason = "ARMING"          // at an armed station, the image cannot be matched to one request
 	ReasonModelNotReady Reason = "MODEL_NOT_READY" // the recipe's model is not loaded
 	ReasonDeadline      Reason = "DEADLINE"        // no judgement in time
 	ReasonOverloaded    Reason = "OVERLOADED"      // a queue was full
