@@ -1,0 +1,96 @@
+package inspection
+
+import (
+	"slices"
+	"time"
+)
+
+// AlarmKind names the condition of an alarm. The values are part of the API and the database: never rename one.
+type AlarmKind string
+
+// The kinds, each with what its AlarmKey.Subject names.
+const (
+	AlarmConsecutiveDefects AlarmKind = "consecutive_defects" // the defect class
+	AlarmRepeatedLocation   AlarmKind = "repeated_location"   // the defect class
+	AlarmLateAnswers        AlarmKind = "late_answers"        // nothing
+	AlarmNoFrames           AlarmKind = "no_frames"           // nothing
+	AlarmFrozenCamera       AlarmKind = "frozen_camera"       // the camera
+	AlarmDiskSpace          AlarmKind = "disk_space"          // nothing
+	AlarmConsumerFailing    AlarmKind = "consumer_failing"    // the consumer
+)
+
+// AlarmKinds returns all kinds in the order of their bits. PLC programs rely on it: only append.
+func AlarmKinds() []AlarmKind {
+	return []AlarmKind{
+		AlarmConsecutiveDefects, AlarmRepeatedLocation, AlarmLateAnswers, AlarmNoFrames, AlarmFrozenCamera,
+		AlarmDiskSpace, AlarmConsumerFailing,
+	}
+}
+
+// Bit returns the kind's mask in a PLC's alarm register. A kind that only a newer node knows has the highest bit.
+func (k AlarmKind) Bit() uint16 {
+	if i := slices.Index(AlarmKinds(), k); i >= 0 {
+		return 1 << i
+	}
+	return 1 << 15
+}
+
+// AlarmKey identifies a condition. At most one alarm is active for a key.
+type AlarmKey struct {
+	Kind          AlarmKind
+	Line, Station string // empty for an alarm about a disk or a consumer
+	Node          string // only for an alarm about a disk
+	Subject       string // see the kinds
+}
+
+// Concerns reports whether the alarm affects a station. An empty argument matches all. An alarm without a station
+// affects all.
+func (k AlarmKey) Concerns(line, station string) bool {
+	return k.Station == "" || (line == "" || line == k.Line) && (station == "" || station == k.Station)
+}
+
+// Alarm is one occurrence of a condition that needs attention. It has two events: it is raised, and later cleared. It
+// never changes a verdict.
+type Alarm struct {
+	ID string // a UUID, the same in both events
+	AlarmKey
+	Message   string    // the cause when it was raised, then the remedy; it contains no serial
+	RaisedAt  time.Time // wall clock; for display only
+	ClearedAt time.Time // zero while it is active
+	Event     uint64    // store revision of this event; 0: not recorded yet
+}
+
+// Active reports whether the alarm had not been cleared as of this event.
+func (a Alarm) Active() bool { return a.ClearedAt.IsZero() }
+
+// State returns "raised" or "cleared".
+func (a Alarm) State() string {
+	if a.Active() {
+		return "raised"
+	}
+	return "cleared"
+}
+
+// At returns the time of this event.
+func (a Alarm) At() time.Time {
+	if a.Active() {
+		return a.RaisedAt
+	}
+	return a.ClearedAt
+}
+
+// EventID identifies this event, so that a receiver can drop a repeated delivery.
+func (a Alarm) EventID() string { return a.ID + "." + a.State() }
+
+// AlarmQuery selects recorded alarm events. Zero fields do not limit.
+type AlarmQuery struct {
+	Line, Station string   // see AlarmKey.Concerns
+	Lines         []string // as those of Query
+	Before        uint64   // only events with a smaller Event
+	Limit         int      // 1..1000; 0 means 100
+}
+
+// Matches reports whether an alarm concerns the query's lines and station.
+func (q AlarmQuery) Matches(k AlarmKey) bool {
+	return k.Concerns(q.Line, q.Station) && (k.Station == "" || len(q.Lines) == 0 || slices.Contains(q.Lines, k.Line))
+}
