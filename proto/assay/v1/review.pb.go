@@ -360,11 +360,7 @@ type QueueStatus struct {
 	Open int32 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`
 	Held int32 `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`
 	// On the caller's lines.
-	Claims []*Claim `protobuf:"bytes,3,rep,name=claims,proto3" json:"claims,omitempty"`
-	// As GET /readyz has them.
-	Ready         bool     `protobuf:"varint,4,opt,name=ready,proto3" json:"ready,omitempty"`
-	Reasons       []string `protobuf:"bytes,5,rep,name=reasons,proto3" json:"reasons,omitempty"`
-	Warnings      []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Claims        []*Claim `protobuf:"bytes,3,rep,name=claims,proto3" json:"claims,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -416,27 +412,6 @@ func (x *QueueStatus) GetHeld() int32 {
 func (x *QueueStatus) GetClaims() []*Claim {
 	if x != nil {
 		return x.Claims
-	}
-	return nil
-}
-
-func (x *QueueStatus) GetReady() bool {
-	if x != nil {
-		return x.Ready
-	}
-	return false
-}
-
-func (x *QueueStatus) GetReasons() []string {
-	if x != nil {
-		return x.Reasons
-	}
-	return nil
-}
-
-func (x *QueueStatus) GetWarnings() []string {
-	if x != nil {
-		return x.Warnings
 	}
 	return nil
 }
@@ -524,14 +499,11 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\x05shown\x18\x03 \x01(\bR\x05shown\"L\n" +
 	"\x14BulkDecisionResponse\x12\x1a\n" +
 	"\brecorded\x18\x01 \x01(\x05R\brecorded\x12\x18\n" +
-	"\askipped\x18\x02 \x03(\tR\askipped\"\xaa\x01\n" +
+	"\askipped\x18\x02 \x03(\tR\askipped\"^\n" +
 	"\vQueueStatus\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x05R\x04open\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x05R\x04held\x12'\n" +
-	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims\x12\x14\n" +
-	"\x05ready\x18\x04 \x01(\bR\x05ready\x12\x18\n" +
-	"\areasons\x18\x05 \x03(\tR\areasons\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"W\n" +
+	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims\"W\n" +
 	"\x11GoodImageResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x18\n" +
 	"\atypical\x18\x02 \x01(\bR\atypicalB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
