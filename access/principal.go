@@ -64,7 +64,7 @@ func (p Principal) Validate() error {
 	if p.Role != Camera && p.Station+p.Camera != "" {
 		return fmt.Errorf("%w: station and camera are for the role camera, not for %s", inspection.ErrInvalid, p.Role)
 	}
-	if (p.Role == Admin || p.Role == Monitor || p.Role == Node) && len(p.Lines) > 0 {
+	if (p.Role == Admin || p.Role == Monitor || p.Role == Infer || p.Role == Node) && len(p.Lines) > 0 {
 		return fmt.Errorf("%w: the role %s applies to the whole node: name no line", inspection.ErrInvalid, p.Role)
 	}
 	for _, name := range append([]string{p.Name, p.Station, p.Camera}, p.Lines...) {

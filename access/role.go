@@ -19,6 +19,7 @@ const (
 	MES      Role = "mes"      // reads like a viewer, and sets job orders and serials
 	Reviewer Role = "reviewer" // decides which defects are real
 	Engineer Role = "engineer" // manages models, and decides held parts
+	Infer    Role = "infer"    // runs served models on tensors
 	Admin    Role = "admin"    // everything, including credentials
 )
 
@@ -44,6 +45,7 @@ const (
 	Decide                  // record dispositions
 	Assign                  // set job orders and serials, replay webhooks
 	Manage                  // upload, activate, measure and remove models
+	RunModels               // the Open Inference Protocol
 	Peer                    // forward frames from another node
 	Join                    // fetch the secrets for joining the cluster
 	Known                   // any authenticated caller
@@ -58,13 +60,14 @@ var rights = map[Role][]Right{
 	MES:      {Observe, Read, Assign},
 	Reviewer: {Observe, Read, Decide},
 	Engineer: {Observe, Read, Decide, Manage},
+	Infer:    {RunModels},
 	Invited:  {Join},
-	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage},
+	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage, RunModels},
 	Node:     {Observe, Read, Peer},
 }
 
 // Roles returns the roles that a key may have, the least powerful first.
-func Roles() []Role { return []Role{Camera, Monitor, Viewer, MES, Reviewer, Engineer, Admin} }
+func Roles() []Role { return []Role{Infer, Camera, Monitor, Viewer, MES, Reviewer, Engineer, Admin} }
 
 // May reports whether a role has a right. The zero Role has none but Anybody.
 func (r Role) May(right Right) bool {

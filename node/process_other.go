@@ -7,4 +7,4 @@ import (
 	"time"
 )
 
-func slowMonitor(time.Duration) error { return errors.ErrUnsupported }
+func slowSysmon(time.Duration) error { return errors.ErrUnsupported }

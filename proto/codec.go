@@ -47,10 +47,21 @@ func (c *Codec) Marshal(v any) (mem.BufferSlice, error) {
 	return u.marshal()
 }
 
+// A largeMessage may be as large as an Upstream, because it bounds what its bytes can expand to.
+type largeMessage interface{ CheckWire([]byte) error }
+
 // Unmarshal implements encoding.CodecV2.
 func (c *Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if u, ok := v.(*Upstream); ok {
 		return u.unmarshal(data, &c.images)
+	}
+	if m, ok := v.(largeMessage); ok {
+		whole := data.MaterializeToBuffer(&c.images)
+		defer whole.Free()
+		if err := m.CheckWire(whole.ReadOnlyData()); err != nil {
+			return err
+		}
+		return c.standard.Unmarshal(mem.BufferSlice{whole}, v)
 	}
 	if n := data.Len(); c.maxMessage > 0 && n > c.maxMessage {
 		return fmt.Errorf("%w: a message of %d bytes: at most %d are allowed", inspection.ErrInvalid, n, c.maxMessage)

@@ -159,7 +159,7 @@ func (a *app) issueCertCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&want.Role, "role", "", "role: camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)")
+	f.StringVar(&want.Role, "role", "", "role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)")
 	f.StringSliceVar(&want.Lines, "line", nil, "limit access to these lines (default: all)")
 	f.StringVar(&want.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&want.Camera, "camera", "", "for a camera: its name (default: any)")

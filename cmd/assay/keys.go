@@ -74,7 +74,7 @@ func (a *app) createKeyCommand() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&key.Role, "role", "", "role: camera, monitor, viewer, mes, reviewer, engineer or admin (required)")
+	f.StringVar(&key.Role, "role", "", "role: infer, camera, monitor, viewer, mes, reviewer, engineer or admin (required)")
 	f.StringSliceVar(&key.Lines, "line", nil, "limit access to these lines (default: all)")
 	f.StringVar(&key.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&key.Camera, "camera", "", "for a camera: its name (default: any)")

@@ -588,7 +588,7 @@ func (*RemoveAccountResponse) Descriptor() ([]byte, []int) {
 type Key struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// camera, monitor, viewer, mes, reviewer, engineer or admin.
+	// infer, camera, monitor, viewer, mes, reviewer, engineer or admin.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
 	// The lines that the key is limited to. Empty: all.
 	Lines []string `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`

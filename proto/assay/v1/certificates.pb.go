@@ -27,7 +27,7 @@ const (
 type Certificate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// camera, monitor, viewer, mes, reviewer, engineer, admin or node.
+	// infer, camera, monitor, viewer, mes, reviewer, engineer, admin or node.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
 	// The lines that the certificate is limited to. Empty: all.
 	Lines []string `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`

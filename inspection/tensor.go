@@ -1,0 +1,70 @@
+package inspection
+
+import (
+	"fmt"
+	"slices"
+)
+
+// The element types of a Tensor, named as in the Open Inference Protocol.
+const (
+	TensorUint8 = "UINT8"
+	TensorFP32  = "FP32"
+)
+
+// Tensor is an input or output of a model that runs without a recipe.
+type Tensor struct {
+	Name, Type string
+	Shape      []int64
+	Data       []byte // little-endian, row-major; nil in a Signature
+}
+
+// Size returns the bytes that type and shape call for. Check a foreign shape first.
+func (t Tensor) Size() int {
+	size := 1
+	if t.Type == TensorFP32 {
+		size = 4
+	}
+	for _, n := range t.Shape {
+		size *= int(n)
+	}
+	return size
+}
+
+// Signature describes the tensors of a model version. An axis of -1 varies.
+type Signature struct {
+	Model ModelRef
+	// MaxBatch limits the first axis of the inputs. 0: the outputs cannot be stacked, and that axis is 1.
+	MaxBatch        int
+	Inputs, Outputs []Tensor
+}
+
+// Check checks names, types and shapes of inputs in any order, not their data. The error wraps ErrInvalid.
+func (s Signature) Check(inputs []Tensor) error {
+	if len(inputs) != len(s.Inputs) {
+		return fmt.Errorf("%w: %d inputs: model %s takes %d", ErrInvalid, len(inputs), s.Model.Name, len(s.Inputs))
+	}
+	var batch int64
+	for _, want := range s.Inputs {
+		got, ok := FindTensor(inputs, want.Name)
+		switch {
+		case !ok:
+			return fmt.Errorf("%w: input %q is missing: send it as %s %v", ErrInvalid, want.Name, want.Type, want.Shape)
+		case got.Type != want.Type || len(got.Shape) == 0 || !slices.Equal(got.Shape[1:], want.Shape[1:]):
+			return fmt.Errorf("%w: input %q is %.16s %v: send %s %v",
+				ErrInvalid, want.Name, got.Type, got.Shape[:min(len(got.Shape), 8)], want.Type, want.Shape)
+		case got.Shape[0] < 1 || got.Shape[0] > int64(max(s.MaxBatch, 1)) || batch != 0 && got.Shape[0] != batch:
+			return fmt.Errorf("%w: input %q has a batch of %d: send 1 to %d, the same for all inputs",
+				ErrInvalid, want.Name, got.Shape[0], max(s.MaxBatch, 1))
+		}
+		batch = got.Shape[0]
+	}
+	return nil
+}
+
+// FindTensor returns the first tensor of a name.
+func FindTensor(tensors []Tensor, name string) (Tensor, bool) {
+	if i := slices.IndexFunc(tensors, func(t Tensor) bool { return t.Name == name }); i >= 0 {
+		return tensors[i], true
+	}
+	return Tensor{}, false
+}
