@@ -151,7 +151,7 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 		c.refuse(ReasonModelOutput, "candidate %d (%s): box %v is inverted", i, k.Class, k.Box)
 		return
 	}
-	d := Defect{Class: k.Class, Score: k.Score, Box: k.Box, Mask: k.Mask, Verdict: Pass}
+	d := Defect{Class: k.Class, Score: k.Score, Box: k.Box, Mask: k.Mask, Verdict: Pass, Unit: c.recipe.ViewUnits[c.view]}
 	if c.scale > 0 && finite(c.scale) {
 		s := c.scale
 		d.BoxMM = &Box{X1: k.Box.X1 / s, Y1: k.Box.Y1 / s, X2: k.Box.X2 / s, Y2: k.Box.Y2 / s}
@@ -212,7 +212,7 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 		}
 		if g.Exclude {
 			if g.covers(d.Box) {
-				d.Region, d.Unit = g.Name, g.Unit
+				d.Region, d.Unit = g.Name, cmp.Or(g.Unit, d.Unit)
 				return false
 			}
 			continue
@@ -226,14 +226,15 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 		}
 	}
 	if region != nil {
-		d.Region, d.Unit = region.Name, region.Unit
+		d.Region, d.Unit = region.Name, cmp.Or(region.Unit, d.Unit)
 	}
 	return !includes || region != nil
 }
 
 // checkTruncation refuses a full detection list that may have omitted a callable defect, unless the frame fails anyway.
+// On a panel it always does: the omitted defect may lie in a unit that would otherwise be good.
 func (c *evaluation) checkTruncation(unlisted float64) {
-	if unlisted <= 0 || slices.ContainsFunc(c.called, func(d Defect) bool { return d.Verdict == Fail }) {
+	if unlisted <= 0 || len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool { return d.Verdict == Fail }) {
 		return
 	}
 	for _, class := range slices.Sorted(maps.Keys(c.recipe.Classes)) {

@@ -20,6 +20,8 @@ type Recipe struct {
 	Regions []Region
 	Classes map[string]ClassRule // by model label; "*" applies to all other labels
 
+	ViewUnits map[string]string // by view: the one unit of a multi-unit part that it shows
+
 	ReportAt      float64 // floor of kept candidates, in [0, 1]
 	MaxCandidates int     // kept candidates that were not called, at most
 	MaxDefects    int     // more called defects than this in one frame is FAIL; 0 means no limit

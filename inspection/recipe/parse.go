@@ -67,13 +67,14 @@ func read(source string, data []byte) *draft {
 		return d
 	}
 	d.root = d.object(n, "", "name", "model", "reference", "image", "tiling", "px_per_mm", "regions", "classes", "report_at",
-		"max_candidates", "max_defects", "views", "part_timeout", "budget", "fallback", "keep", "learn", "noun")
+		"max_candidates", "max_defects", "views", "view_units", "part_timeout", "budget", "fallback", "keep", "learn", "noun")
 	if n.Kind != yaml.MappingNode {
 		return d
 	}
 	d.names()
 	d.reference()
 	d.views()
+	d.viewUnits()
 	d.image()
 	d.tiling()
 	d.scale()
@@ -178,6 +179,21 @@ func (d *draft) views() {
 		default:
 			seen[view] = true
 			d.recipe.Views = append(d.recipe.Views, view)
+		}
+	}
+}
+
+func (d *draft) viewUnits() {
+	n := d.root.fields["view_units"]
+	if n == nil || !d.root.require("views", "list the views that view_units names, so that a missing one is noticed") {
+		return
+	}
+	o := d.object(n, "view_units")
+	d.recipe.ViewUnits = map[string]string{}
+	for _, view := range o.keys {
+		d.knownView(o.at(view), o.name(view), view)
+		if o.require(view, "name the unit that the view shows") {
+			d.recipe.ViewUnits[view] = o.text(view)
 		}
 	}
 }

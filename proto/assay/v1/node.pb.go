@@ -75,6 +75,8 @@ type GetStatusResponse struct {
 	InFlight       uint32            `protobuf:"varint,10,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The active alarms, the oldest first.
 	Alarms []*Alarm `protobuf:"bytes,21,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	// Boards that block a line.
+	Waiting []*WaitingBoard `protobuf:"bytes,20,rep,name=waiting,proto3" json:"waiting,omitempty"`
 	// Libraries that the node runs on: onnxruntime, opencv, turbojpeg, sqlite.
 	Libraries map[string]string `protobuf:"bytes,11,rep,name=libraries,proto3" json:"libraries,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Why it is not ready; empty when it is.
@@ -186,6 +188,13 @@ func (x *GetStatusResponse) GetInFlight() uint32 {
 func (x *GetStatusResponse) GetAlarms() []*Alarm {
 	if x != nil {
 		return x.Alarms
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetWaiting() []*WaitingBoard {
+	if x != nil {
+		return x.Waiting
 	}
 	return nil
 }
@@ -321,8 +330,8 @@ var File_assay_v1_node_proto protoreflect.FileDescriptor
 
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10GetStatusRequest\"\xfa\x04\n" +
+	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
+	"\x10GetStatusRequest\"\xac\x05\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -335,7 +344,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\astreams\x18\t \x01(\rR\astreams\x12\x1b\n" +
 	"\tin_flight\x18\n" +
 	" \x01(\rR\binFlight\x12'\n" +
-	"\x06alarms\x18\x15 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\x12H\n" +
+	"\x06alarms\x18\x15 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\x120\n" +
+	"\awaiting\x18\x14 \x03(\v2\x16.assay.v1.WaitingBoardR\awaiting\x12H\n" +
 	"\tlibraries\x18\v \x03(\v2*.assay.v1.GetStatusResponse.LibrariesEntryR\tlibraries\x12\x18\n" +
 	"\areasons\x18\f \x03(\tR\areasons\x1a9\n" +
 	"\vFramesEntry\x12\x10\n" +
@@ -387,21 +397,23 @@ var file_assay_v1_node_proto_goTypes = []any{
 	nil,                         // 5: assay.v1.Storage.ImagesEntry
 	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
 	(*Alarm)(nil),               // 7: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 8: assay.v1.WaitingBoard
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
 	6, // 0: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
 	2, // 1: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
 	3, // 2: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
 	7, // 3: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	4, // 4: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	5, // 5: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	0, // 6: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	1, // 7: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	7, // [7:8] is the sub-list for method output_type
-	6, // [6:7] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	8, // 4: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	4, // 5: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	5, // 6: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	0, // 7: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	1, // 8: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	8, // [8:9] is the sub-list for method output_type
+	7, // [7:8] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -410,6 +422,7 @@ func file_assay_v1_node_proto_init() {
 		return
 	}
 	file_assay_v1_alarms_proto_init()
+	file_assay_v1_conveyor_proto_init()
 	file_assay_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -1009,7 +1009,9 @@ type MayPassRequest struct {
 	// Only when it was judged by this recipe and no other one.
 	Recipe string `protobuf:"bytes,4,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	// Only when the run began after this time: the part was reworked and measured again.
-	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	Since *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
+	// Also answer for each unit that the recipe names.
+	Units         bool `protobuf:"varint,20,opt,name=units,proto3" json:"units,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1079,6 +1081,13 @@ func (x *MayPassRequest) GetSince() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *MayPassRequest) GetUnits() bool {
+	if x != nil {
+		return x.Units
+	}
+	return false
+}
+
 type MayPassResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The part may pass only if this is true.
@@ -1090,7 +1099,9 @@ type MayPassResponse struct {
 	// The run that was looked at; absent where there is none.
 	Part *Part `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
 	// The node's clock.
-	Answered      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=answered,proto3" json:"answered,omitempty"`
+	Answered *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=answered,proto3" json:"answered,omitempty"`
+	// On request, sorted by name. Empty if the recipe names no units.
+	Units         []*UnitResult `protobuf:"bytes,20,rep,name=units,proto3" json:"units,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1160,6 +1171,76 @@ func (x *MayPassResponse) GetAnswered() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *MayPassResponse) GetUnits() []*UnitResult {
+	if x != nil {
+		return x.Units
+	}
+	return nil
+}
+
+// One unit of a multi-unit part, such as one board of a panel.
+type UnitResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Unit  string                 `protobuf:"bytes,1,opt,name=unit,proto3" json:"unit,omitempty"`
+	// The part may pass, or every reason against it lies in other units.
+	Good bool `protobuf:"varint,2,opt,name=good,proto3" json:"good,omitempty"`
+	// Of the unit's called defects, without false calls.
+	Classes       []string `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnitResult) Reset() {
+	*x = UnitResult{}
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnitResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnitResult) ProtoMessage() {}
+
+func (x *UnitResult) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnitResult.ProtoReflect.Descriptor instead.
+func (*UnitResult) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *UnitResult) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *UnitResult) GetGood() bool {
+	if x != nil {
+		return x.Good
+	}
+	return false
+}
+
+func (x *UnitResult) GetClasses() []string {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
 type ReleasePartsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most 1000. Give either these or all.
@@ -1173,7 +1254,7 @@ type ReleasePartsRequest struct {
 
 func (x *ReleasePartsRequest) Reset() {
 	*x = ReleasePartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1185,7 +1266,7 @@ func (x *ReleasePartsRequest) String() string {
 func (*ReleasePartsRequest) ProtoMessage() {}
 
 func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1198,7 +1279,7 @@ func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
 func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReleasePartsRequest) GetSerials() []string {
@@ -1230,7 +1311,7 @@ type ReleasePartsResponse struct {
 
 func (x *ReleasePartsResponse) Reset() {
 	*x = ReleasePartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1323,7 @@ func (x *ReleasePartsResponse) String() string {
 func (*ReleasePartsResponse) ProtoMessage() {}
 
 func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1336,7 @@ func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
 func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
 type ListDeliveriesRequest struct {
@@ -1266,7 +1347,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1278,7 +1359,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1291,7 +1372,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
 type ListDeliveriesResponse struct {
@@ -1303,7 +1384,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1315,7 +1396,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1409,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -1358,7 +1439,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1370,7 +1451,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1383,7 +1464,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Delivery) GetName() string {
@@ -1447,7 +1528,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1540,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1553,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -1514,7 +1595,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1607,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1620,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReplayRequest) GetName() string {
@@ -1564,7 +1645,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +1657,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +1670,7 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
@@ -1675,19 +1756,26 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12$\n" +
 	"\x05words\x18\x03 \x03(\v2\x0e.assay.v1.WordR\x05wordsJ\x04\b\x04\x10\x05R\tthis_node\"9\n" +
 	"\x13DisposePartResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xb1\x01\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xc7\x01\n" +
 	"\x0eMayPassRequest\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x120\n" +
-	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05sinceJ\x04\b\x06\x10\aR\tthis_node\"\xbc\x01\n" +
+	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
+	"\x05units\x18\x14 \x01(\bR\x05unitsJ\x04\b\x06\x10\aR\tthis_node\"\xe8\x01\n" +
 	"\x0fMayPassResponse\x12\x10\n" +
 	"\x03yes\x18\x01 \x01(\bR\x03yes\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\"\n" +
 	"\x04part\x18\x04 \x01(\v2\x0e.assay.v1.PartR\x04part\x126\n" +
-	"\banswered\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bansweredJ\x04\b\x06\x10\aR\tclock_set\"Y\n" +
+	"\banswered\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\banswered\x12*\n" +
+	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05unitsJ\x04\b\x06\x10\aR\tclock_set\"N\n" +
+	"\n" +
+	"UnitResult\x12\x12\n" +
+	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
+	"\x04good\x18\x02 \x01(\bR\x04good\x12\x18\n" +
+	"\aclasses\x18\x03 \x03(\tR\aclasses\"Y\n" +
 	"\x13ReleasePartsRequest\x12\x18\n" +
 	"\aserials\x18\x01 \x03(\tR\aserials\x12\x10\n" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x16\n" +
@@ -1740,7 +1828,7 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 	return file_assay_v1_parts_proto_rawDescData
 }
 
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(*Part)(nil),                   // 0: assay.v1.Part
 	(*PartView)(nil),               // 1: assay.v1.PartView
@@ -1757,67 +1845,69 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*DisposePartResponse)(nil),    // 12: assay.v1.DisposePartResponse
 	(*MayPassRequest)(nil),         // 13: assay.v1.MayPassRequest
 	(*MayPassResponse)(nil),        // 14: assay.v1.MayPassResponse
-	(*ReleasePartsRequest)(nil),    // 15: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),   // 16: assay.v1.ReleasePartsResponse
-	(*ListDeliveriesRequest)(nil),  // 17: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 18: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),               // 19: assay.v1.Delivery
-	(*RefusedPart)(nil),            // 20: assay.v1.RefusedPart
-	(*ReplayRequest)(nil),          // 21: assay.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 22: assay.v1.ReplayResponse
-	(Verdict)(0),                   // 23: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
-	(*Word)(nil),                   // 25: assay.v1.Word
+	(*UnitResult)(nil),             // 15: assay.v1.UnitResult
+	(*ReleasePartsRequest)(nil),    // 16: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),   // 17: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),  // 18: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil), // 19: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),               // 20: assay.v1.Delivery
+	(*RefusedPart)(nil),            // 21: assay.v1.RefusedPart
+	(*ReplayRequest)(nil),          // 22: assay.v1.ReplayRequest
+	(*ReplayResponse)(nil),         // 23: assay.v1.ReplayResponse
+	(Verdict)(0),                   // 24: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),  // 25: google.protobuf.Timestamp
+	(*Word)(nil),                   // 26: assay.v1.Word
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	23, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	24, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	1,  // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	24, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
-	24, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
-	24, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
-	23, // 5: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	23, // 6: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	24, // 7: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	24, // 8: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	25, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
+	25, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
+	25, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
+	24, // 5: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	24, // 6: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	25, // 7: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	25, // 8: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
 	0,  // 9: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
 	2,  // 10: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
 	0,  // 11: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
 	2,  // 12: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
 	0,  // 13: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
 	0,  // 14: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	25, // 15: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
+	26, // 15: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
 	0,  // 16: assay.v1.DisposePartResponse.part:type_name -> assay.v1.Part
-	24, // 17: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
+	25, // 17: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
 	0,  // 18: assay.v1.MayPassResponse.part:type_name -> assay.v1.Part
-	24, // 19: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
-	19, // 20: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	24, // 21: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	20, // 22: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	24, // 23: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	24, // 24: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
-	3,  // 25: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	5,  // 26: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	7,  // 27: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	13, // 28: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
-	9,  // 29: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	11, // 30: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
-	15, // 31: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
-	17, // 32: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	21, // 33: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
-	4,  // 34: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	6,  // 35: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	8,  // 36: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	14, // 37: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
-	10, // 38: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	12, // 39: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
-	16, // 40: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
-	18, // 41: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	22, // 42: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
-	34, // [34:43] is the sub-list for method output_type
-	25, // [25:34] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	25, // 19: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
+	15, // 20: assay.v1.MayPassResponse.units:type_name -> assay.v1.UnitResult
+	20, // 21: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	25, // 22: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	21, // 23: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	25, // 24: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	25, // 25: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
+	3,  // 26: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	5,  // 27: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	7,  // 28: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	13, // 29: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
+	9,  // 30: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	11, // 31: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
+	16, // 32: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	18, // 33: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	22, // 34: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
+	4,  // 35: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	6,  // 36: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	8,  // 37: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	14, // 38: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
+	10, // 39: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	12, // 40: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
+	17, // 41: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	19, // 42: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	23, // 43: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
+	35, // [35:44] is the sub-list for method output_type
+	26, // [26:35] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -1833,7 +1923,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,111 @@
+package inspection
+
+import (
+	"maps"
+	"slices"
+)
+
+// UnitResult is the interlock's answer for one unit of a multi-unit part, such as one board of a panel.
+type UnitResult struct {
+	Unit    string
+	Good    bool
+	Classes []string // of the unit's called defects, without false calls; sorted
+}
+
+// Units returns the units that the recipe's views and include regions name, sorted.
+func (r *Recipe) Units() []string {
+	units := slices.Collect(maps.Values(r.ViewUnits))
+	for _, g := range r.Regions {
+		if g.Unit != "" && !g.Exclude {
+			units = append(units, g.Unit)
+		}
+	}
+	slices.Sort(units)
+	return slices.Compact(units)
+}
+
+// UnitsMayPass applies the interlock to each unit of a part. r judged the part, and frames are all its results.
+//
+// A unit of a refused part is good only if every reason for the refusal lies in other units. A reason without a place,
+// such as a blurred image, counts against all units of its view.
+func (r *Recipe) UnitsMayPass(p *Part, terms InterlockTerms, frames []Result) []UnitResult {
+	whole := MayPass(p, terms)
+	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
+		p.InDoubt == "" && len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByAnother)
+	var all []UnitResult
+	for _, unit := range r.Units() {
+		u := UnitResult{Unit: unit}
+		clean := !slices.ContainsFunc(p.Missing(), func(view string) bool { return r.concerns(view, unit) })
+		seen := false
+		for _, f := range frames {
+			if r.concerns(f.Frame.View, unit) {
+				seen = seen || r.shows(f.Frame.View, unit)
+				clean = clean && r.unitVerdict(f, unit) == Pass
+				u.Classes = append(u.Classes, r.unitClasses(f, unit)...)
+			}
+		}
+		slices.Sort(u.Classes)
+		u.Good, u.Classes = whole.Yes || separable && seen && clean, slices.Compact(u.Classes)
+		all = append(all, u)
+	}
+	return all
+}
+
+func (r *Recipe) judgedByAnother(f Result) bool {
+	return slices.ContainsFunc(f.Judgements, func(j Judgement) bool {
+		return j.Role != RoleShadow && j.Recipe.Digest != "" && j.Recipe.Digest != r.Digest
+	})
+}
+
+// concerns reports whether a fault in a view can count against a unit: the view is not that of another unit.
+func (r *Recipe) concerns(view, unit string) bool {
+	own, ok := r.ViewUnits[view]
+	return !ok || own == unit || r.shows(view, unit)
+}
+
+func (r *Recipe) shows(view, unit string) bool {
+	return r.ViewUnits[view] == unit ||
+		slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Unit == unit && !g.Exclude && g.applies(view) })
+}
+
+// elsewhere reports whether a box touches regions of other units only.
+func (r *Recipe) elsewhere(view, unit string, b Box) (other bool) {
+	for _, g := range r.Regions {
+		if !g.Exclude && g.Unit != "" && g.applies(view) && g.touches(b) {
+			if g.Unit == unit {
+				return false
+			}
+			other = true
+		}
+	}
+	return other && r.ViewUnits[view] != unit
+}
+
+// unitVerdict is the verdict that a frame would have if the defects of all other units were false calls.
+func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
+	ds := ActiveDispositions(f.Dispositions)
+	for i, j := range f.Judgements {
+		for _, d := range j.Defects {
+			if r.elsewhere(f.Frame.View, unit, d.Box) {
+				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
+			}
+		}
+	}
+	return Effective(f.Judgements, f.Announced, ds).Verdict
+}
+
+func (r *Recipe) unitClasses(f Result, unit string) (classes []string) {
+	if f.Effective.Verdict == Pass {
+		return nil
+	}
+	falseCalls := applyDispositions(f.Dispositions).falseCalls
+	for i, j := range f.Judgements {
+		for _, d := range j.Defects {
+			_, dismissed := falseCalls[defectRef{i, d.ID}]
+			if d.Called && !dismissed && j.Role != RoleShadow && d.Unit == unit {
+				classes = append(classes, d.Class)
+			}
+		}
+	}
+	return classes
+}
