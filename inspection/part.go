@@ -162,11 +162,11 @@ func (p *Part) Frames() (n int) {
 }
 
 // ShouldNotify reports whether the change from before to p is an event for webhooks and other consumers. The first
-// event is when the part is complete or closed. Others follow when its verdict, completeness or serial changes, or when
-// it becomes the deciding run again.
+// event is when the part is complete or closed. Others follow when its verdict, completeness, serial or lot changes, or
+// when it becomes the deciding run again.
 func (p *Part) ShouldNotify(before Part) bool {
 	return (p.Complete || p.Closed) && len(p.Views) > 0 && (before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
-		p.Serial != before.Serial || before.Replaced && !p.Replaced)
+		p.Serial != before.Serial || p.Lot != before.Lot || before.Replaced && !p.Replaced)
 }
 
 // Merge counts the frames of another part, which turned out to be of the same run, in this one.
