@@ -50,6 +50,10 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 	@scripts/setup.sh cameras
 	@scripts/test-cameras.sh
 
+.PHONY: test-plc
+test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection and a killed node
+	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./cmd/assayd
+
 .PHONY: test-short
 test-short: ## The quick tests, about three minutes: no lint, browser, PostgreSQL or end-to-end tests
 	@scripts/test.sh short

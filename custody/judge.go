@@ -55,6 +55,9 @@ func (d *Desk) refuse(f *inFlight) (inspection.Judgement, bool) {
 		d.m.poison.Inc()
 		return d.rule(f.job, inspection.ReasonPoison, fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt)), true
 	}
+	if f.job.ArmDoubt != "" {
+		return d.rule(f.job, inspection.ReasonArming, f.job.ArmDoubt), true
+	}
 	if f.job.OrderDoubt != "" {
 		return d.rule(f.job, inspection.ReasonChangeover, f.job.OrderDoubt), true
 	}

@@ -88,6 +88,16 @@ var importRules = []importRule{
 		external: []string{"google.golang.org/grpc"},
 	},
 	{
+		// Which request a frame belongs to (ADR 0048). It knows no protocol.
+		path:     "arming",
+		internal: []string{"inspection"},
+	},
+	{
+		path:     "plc",
+		internal: []string{"inspection", "arming"},
+		external: []string{"github.com/simonvetter/modbus"},
+	},
+	{
 		path:     "custody",
 		internal: []string{"inspection"},
 		external: []string{"github.com/zeebo/xxh3"},
@@ -118,7 +128,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "server",
-		internal: []string{"inspection", "proto", "proto/shm", "inference/imaging", "access"},
+		internal: []string{"inspection", "proto", "proto/shm", "inference/imaging", "access", "arming"},
 		external: []string{
 			"google.golang.org/grpc", "google.golang.org/protobuf",
 			"net/http", "golang.org/x/sys", // who is at the other end of a Unix socket
@@ -190,7 +200,7 @@ var importRules = []importRule{
 		internal: []string{
 			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging",
 			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach", "learn",
-			"cluster/routing",
+			"cluster/routing", "arming", "plc",
 		},
 		external: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",

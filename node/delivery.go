@@ -53,7 +53,7 @@ func (w Webhooks) String() string {
 
 // webhooksHook parses the list from a string in the environment or --set.
 func webhooksHook(from, to reflect.Type, value any) (any, error) {
-	if to != reflect.TypeFor[Webhooks]() || from.Kind() != reflect.String {
+	if from.Kind() != reflect.String || to.Kind() != reflect.Slice || to.Elem().Kind() != reflect.Struct {
 		return value, nil
 	}
 	list, err := yaml.Parser().Unmarshal([]byte("list: " + fmt.Sprint(value)))
@@ -61,7 +61,7 @@ func webhooksHook(from, to reflect.Type, value any) (any, error) {
 		return nil, fmt.Errorf("%q is not a list: write it like [{name: mes, url: ..., secret_file: ...}]", value)
 	}
 	if list["list"] == nil {
-		return Webhooks{}, nil
+		return []any{}, nil
 	}
 	return list["list"], nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/access"
+	"github.com/assay-vision/assay/arming"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/server/cameras"
 )
@@ -207,6 +208,7 @@ type Certificates interface {
 type Deps struct {
 	Leases       Leases            // may be nil
 	Cameras      *cameras.Registry // nil: a private registry
+	Stations     *arming.Stations  // nil: no station is armed
 	Desk         Desk
 	Recording    func() inspection.RecordingStatus // must not wait; nil: the node always records
 	Catalog      Catalog

@@ -132,7 +132,7 @@ func (st *stream) hello() error {
 			"line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "peer", peerOf(st.ctx),
 			"other_session", session, "other_peer", host)
 	}
-	lastSent := sentState{peersChanged: st.srv.deps.Cluster.Changed(), peers: st.srv.peers(), recording: st.srv.deps.Recording()}
+	lastSent := sentState{peersChanged: st.srv.deps.Cluster.Changed(), peers: st.peers(), recording: st.srv.deps.Recording()}
 	if st.recipe == "" {
 		lastSent.orderChanged, lastSent.recipe = st.srv.deps.JobOrders.Changed(), st.order().Recipe
 	}

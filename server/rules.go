@@ -59,6 +59,7 @@ var rules = ruleTable{
 	{access.Assign, ofLine}: {
 		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial",
 		"/assay.v1.JobService/SetJob", "PUT /v1/job",
+		"/assay.v1.StationService/Arm",
 	},
 	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
 	{access.Manage, ofNode}: {

@@ -161,6 +161,7 @@ func (s *Server) register() {
 	assayv1.RegisterResultServiceServer(s.grpc, &resultService{srv: s})
 	assayv1.RegisterPartServiceServer(s.grpc, &partService{srv: s})
 	assayv1.RegisterJobServiceServer(s.grpc, &jobService{srv: s})
+	assayv1.RegisterStationServiceServer(s.grpc, &stationService{srv: s})
 	assayv1.RegisterModelServiceServer(s.grpc, &modelService{srv: s})
 	assayv1.RegisterRecipeServiceServer(s.grpc, &recipeService{srv: s})
 	assayv1.RegisterNodeServiceServer(s.grpc, &nodeService{srv: s})

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/assay-vision/assay/arming"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
@@ -150,7 +151,7 @@ func (st *stream) sendUpdates(lastSent sentState) {
 			}
 		case <-lastSent.peersChanged:
 			lastSent.peersChanged = st.srv.deps.Cluster.Changed()
-			if peers := st.srv.peers(); !sameSet(peers, lastSent.peers) {
+			if peers := st.peers(); !sameSet(peers, lastSent.peers) {
 				lastSent.peers = peers
 				st.put(st.welcome(lastSent))
 			}
@@ -198,13 +199,18 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 	}
 	size, held := image.Len(), s.trackInFlight(image)
 	job, refused := st.resolve(h, held, received)
+	var armed arming.Delivery
+	if refused == nil {
+		armed = st.station().Assign(st.ctx, &job)
+	}
 	taken := st.start(func() {
 		defer held.Release()
+		defer armed.Done()
 		s.metrics.frames.Inc() // before the answer, so that the metric never lags behind it
 		s.metrics.bytes.Add(float64(size))
 		s.inFlight.Add(1)
 		defer s.inFlight.Add(-1)
-		if answer, ok := st.inspect(job, refused); ok {
+		if answer, ok := st.inspect(job, cmp.Or(refused, armed.Prepare(st.ctx))); ok {
 			s.metrics.answered(answer)
 			// Keep the answer small: the line waits for it, and reviewers fetch the heatmap later.
 			answer.Judgement.Heatmap = answer.Judgement.Heatmap.WithoutPNG()
@@ -214,6 +220,7 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 		}
 	})
 	if !taken { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
+		armed.Done()
 		held.Release()
 		return nil
 	}
@@ -278,7 +285,11 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 		spec := recipe.PartSpec()
 		d.Part = &spec
 	}
+	armed := st.station().Lose(st.ctx, d)
 	return st.note("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
+		if err := armed.Prepare(st.ctx); err != nil {
+			return err
+		}
 		return st.srv.deps.Desk.Drop(st.ctx, d)
 	})
 }

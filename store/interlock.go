@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -14,6 +15,26 @@ func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (in
 	if inspection.IsNoRead(serial, s.cfg.NoRead) { // also where parts were recorded under it before it was listed
 		return inspection.Part{}, fmt.Errorf("store: %q stands for a code that was not read: %w", serial, inspection.ErrNotFound)
 	}
+	return s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q querier) (*partRow, error) {
+		return s.readRun(ctx, q, line, station, serial, latestRun, serial, line, station)
+	})
+}
+
+// NamedRun is LatestRun for the run with a run id. It also finds a run that was replaced or has no serial.
+func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
+	const terms = "INDEXED BY parts_run WHERE p.run_id = ?1 AND p.line = ?2 AND p.station = ?3 AND p.run_id <> '' " +
+		"AND p.views <> '[]' ORDER BY p.serial DESC, p.n DESC"
+	return s.interlockRun(ctx, line, station, runID, func(ctx context.Context, q querier) (*partRow, error) {
+		p, err := readPart(ctx, q, terms, runID, line, station)
+		if p == nil {
+			return nil, cmp.Or(err, inspection.ErrNotFound)
+		}
+		return s.readRun(ctx, q, line, station, p.Serial, "WHERE p.n = ?1", p.n)
+	})
+}
+
+// interlockRun calls read in one transaction. name identifies the run in errors.
+func (s *Store) interlockRun(ctx context.Context, line, station, name string, read func(context.Context, querier) (*partRow, error)) (inspection.Part, error) {
 	limited, cancel := ctx, context.CancelFunc(func() {})
 	if s.cfg.shared() {
 		limited, cancel = context.WithTimeout(ctx, shortTimeout)
@@ -21,26 +42,27 @@ func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (in
 	defer cancel()
 	var p *partRow
 	err := s.snapshot(limited, s.nodePool, func(q querier) (err error) {
-		p, err = s.readLatestRun(limited, q, line, station, serial)
+		p, err = read(limited, q)
 		return err
 	})
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf("%w: the shared database gave no answer within %v: check the server that record.url names", inspection.ErrNotReady, shortTimeout)
 	}
 	if err != nil {
-		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", serial, line, station, err)
+		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)
 	}
 	return s.exportPart(p), nil
 }
 
-func (s *Store) readLatestRun(ctx context.Context, q querier, line, station, serial string) (p *partRow, err error) {
+// readRun reads the run of a serial that terms select, with its holds.
+func (s *Store) readRun(ctx context.Context, q querier, line, station, serial, terms string, args ...any) (p *partRow, err error) {
 	var (
 		nodes     clusterState
 		heldSince inspection.Instant
 		heldFor   string
 	)
 	reads := []func(querier) error{func(q querier) (err error) {
-		p, err = readPart(ctx, q, latestRun, serial, line, station)
+		p, err = readPart(ctx, q, terms, args...)
 		return err
 	}}
 	if s.cfg.shared() {

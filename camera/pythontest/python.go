@@ -22,6 +22,28 @@ func Command(ctx context.Context, t testing.TB, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// CommandWith is a run of Python with one more package from PyPI, such as "pymodbus==3.11.3". It is kept in .tools.
+func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...string) *exec.Cmd {
+	t.Helper()
+	program := python(ctx, t)
+	home := filepath.Join(filepath.Dir(program), "..", requirement)
+	if _, err := os.Stat(home); err != nil {
+		fresh := fmt.Sprint(home, ".", os.Getpid())
+		defer func() { _ = os.RemoveAll(fresh) }()
+		said, err := run(ctx, t, program, "-m", "pip", "install", "--target", fresh, requirement)
+		if err != nil && strings.Contains(said, "connection broken by") {
+			skip(t, "PyPI cannot be reached: "+requirement+" is missing\n"+said)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = os.Rename(fresh, home) // fails if another test was quicker
+	}
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+home)
+	return cmd
+}
+
 // Source is the client's folder.
 func Source() string { return filepath.Join(root(), "docs", "camera-client") }
 

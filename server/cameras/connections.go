@@ -61,3 +61,15 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	defer r.mu.Unlock()
 	r.remote, r.silent = remote, silent
 }
+
+// Connected reports whether a camera of a station is connected to this node.
+func (r *Registry) Connected(line, station string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for name, c := range r.cameras {
+		if name.Line == line && name.Station == station && len(c.conns) > 0 {
+			return true
+		}
+	}
+	return false
+}

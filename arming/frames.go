@@ -1,0 +1,167 @@
+package arming
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// maxSeen is how many frames of a station are remembered, to recognise redeliveries before they are recorded.
+	maxSeen = 4096
+	// clockTick is the resolution of file times and of the Windows clock.
+	clockTick = 16 * time.Millisecond
+
+	noRequest = "the station was not armed at this node when the image was taken: " +
+		"trigger after armed, and connect camera and PLC to the same node"
+)
+
+// assignment is what became of a frame at its first delivery.
+type assignment struct {
+	image   image
+	request *request // nil: none
+}
+
+// Delivery is one delivery of a frame. The zero value stands for a frame that arming does not concern.
+type Delivery struct {
+	station *Station
+	frame   *assignment
+	doubt   bool
+}
+
+// Assign gives a frame the serial and run id of its request, and sets job.ArmDoubt where it may show another part. Call
+// it in the order of receipt, then Prepare before the frame is recorded, and Done in any case. s may be nil.
+func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
+	f := &job.Frame
+	// A line-scan client makes up a run id only to join its segments.
+	if s == nil || f.Simulated || f.RunID != "" && f.Segments == 0 {
+		return Delivery{}
+	}
+	recorded := s.recorded(ctx, f.Key)
+	job.ArmDoubt = noRequest // does not affect a frame that is answered from its record
+	var d Delivery
+	s.step(func(now time.Time) {
+		a := s.seen[f.Key]
+		if a == nil {
+			if recorded {
+				return
+			}
+			a = &assignment{image: imageOf(job)}
+			s.recipe, s.views = f.Recipe, a.image.asked
+			a.request = s.seq.assign(a.image, now)
+			s.remember(f.Key, a)
+		}
+		if r := a.request; r != nil {
+			f.Serial, f.RunID, job.ArmDoubt = r.serial, r.runID, r.fault
+			s.inFlight[r]++
+		} else {
+			s.warning, s.warnedAt = noRequest, now
+		}
+		d = Delivery{station: s, frame: a, doubt: job.ArmDoubt != ""}
+	})
+	return d
+}
+
+// recorded reports whether the store has a frame or its gap. After an error it counts as new, and its age decides.
+func (s *Station) recorded(ctx context.Context, key inspection.FrameKey) bool {
+	r, _ := s.recorder.Lookup(ctx, key)
+	return len(r.Judgements) > 0
+}
+
+func imageOf(job *inspection.Job) image {
+	f := &job.Frame
+	tick := clockTick
+	if !f.CapturedAt.IsZero() && f.CapturedAt.Nanosecond() == 0 { // an upload with whole seconds
+		tick += time.Second
+	}
+	im := image{view: f.View, asked: job.Recipe.PartSpec().Views, latest: f.Capture.Received.Add(-f.Capture.Age)}
+	im.earliest = im.latest.Add(-max(0, f.Capture.Doubt-tick))
+	if !inspection.IsNoRead(f.Serial, nil) {
+		im.serial = f.Serial
+	}
+	return im
+}
+
+// remember is called under mu.
+func (s *Station) remember(key inspection.FrameKey, a *assignment) {
+	s.seen[key], s.seenOrder = a, append(s.seenOrder, key)
+	if len(s.seenOrder) > maxSeen {
+		delete(s.seen, s.seenOrder[0])
+		s.seenOrder = s.seenOrder[1:]
+	}
+}
+
+// Lose notes frames that a camera dropped. Call Prepare before the drop is recorded. s may be nil.
+func (s *Station) Lose(ctx context.Context, d inspection.Drop) Delivery {
+	key := d.Key
+	key.Seq = d.Last
+	if s == nil || d.Simulated || d.RunID != "" || s.recorded(ctx, key) {
+		return Delivery{}
+	}
+	s.step(func(now time.Time) {
+		if s.seen[key] != nil {
+			return
+		}
+		s.remember(key, &assignment{image: image{earliest: now, latest: now}})
+		if d.Part != nil {
+			s.recipe, s.views = d.Recipe, d.Part.Views
+		}
+		s.seq.lose(int(d.Last-d.First+1), s.views, now)
+	})
+	return Delivery{station: s, doubt: true}
+}
+
+// Prepare records the faults that the frame has caused. After an error the frame must stay unrecorded: the camera then
+// keeps it, and it causes the faults again if the node dies meanwhile.
+func (d Delivery) Prepare(ctx context.Context) error {
+	if !d.doubt {
+		return nil
+	}
+	if d.frame != nil && d.frame.request == nil {
+		if err := d.station.failStoredPart(ctx, d.frame.image); err != nil {
+			return err
+		}
+	}
+	return d.station.recordFaults(ctx)
+}
+
+// failStoredPart fails the part before a stray image if it was requested before a restart, or at another node.
+func (s *Station) failStoredPart(ctx context.Context, im image) error {
+	since := s.seq.earliest(im).Add(-s.seq.reach())
+	page, err := s.store.ListParts(ctx, inspection.PartQuery{
+		Line: s.name.Line, Station: s.name.Station, From: since.Add(-s.seq.timeout), To: im.latest, Limit: 16,
+	})
+	if err != nil {
+		return fmt.Errorf("find the part before an image without a request: %w", err)
+	}
+	for _, p := range page.Parts {
+		if !strings.HasPrefix(p.RunID, runPrefix) {
+			continue
+		}
+		s.step(func(now time.Time) {
+			if p.Last.After(since) && s.find(func(r *request) bool { return r.runID == p.RunID }) == nil {
+				s.seq.fail(&request{runID: p.RunID, serial: p.Serial},
+					"an image without a request followed, across a restart or at another node, and may show this part: inspect it again", now)
+			}
+		})
+		break
+	}
+	return nil
+}
+
+// Done ends the delivery.
+func (d Delivery) Done() {
+	if d.frame == nil || d.frame.request == nil {
+		return
+	}
+	s, r := d.station, d.frame.request
+	s.step(func(time.Time) {
+		if s.inFlight[r]--; s.inFlight[r] == 0 {
+			delete(s.inFlight, r)
+		}
+		s.wake(r.runID)
+	})
+}

@@ -1,0 +1,175 @@
+package arming
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Request is a controller's handle on one part.
+type Request struct {
+	station *Station
+	request *request
+}
+
+// Armed reports whether the station is or was armed for the request. A displaced one is decided without that.
+func (r *Request) Armed() bool {
+	r.station.mu.Lock()
+	defer r.station.mu.Unlock()
+	return !r.request.armed.IsZero()
+}
+
+// Cancel disarms the station and makes the part UNDETERMINED, unless all its views have arrived.
+func (r *Request) Cancel() {
+	r.station.step(func(now time.Time) {
+		r.station.seq.cancel(r.request, "the request was cancelled before all images had arrived: inspect the part again", now)
+	})
+}
+
+// States yields the current state and then each change, until ctx ends. While the store cannot be read, the part is
+// UNDETERMINED.
+func (r *Request) States(ctx context.Context) iter.Seq[inspection.ArmState] {
+	return func(yield func(inspection.ArmState) bool) {
+		s, changed := r.station, make(chan struct{}, 1)
+		s.step(func(time.Time) { s.watchers[changed] = r.request.runID })
+		defer s.step(func(time.Time) { delete(s.watchers, changed) })
+		recheck := time.NewTicker(recheckEvery)
+		defer recheck.Stop()
+		for last := (inspection.ArmState{}); ; {
+			state := r.state(ctx, last)
+			state.RunID, state.Phase = r.request.runID, max(state.Phase, last.Phase)
+			if ctx.Err() != nil || state != last && !yield(state) {
+				return
+			}
+			last = state
+			select {
+			case <-changed:
+			case <-recheck.C:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// progress is a snapshot of a request.
+type progress struct {
+	request
+	phase                inspection.ArmPhase // at most ArmInspecting
+	inFlight, unrecorded bool                // a frame has no answer; the fault is not in the store
+}
+
+func (r *Request) progress() progress {
+	s := r.station
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := progress{request: *r.request, inFlight: s.inFlight[r.request] > 0}
+	p.unrecorded = slices.ContainsFunc(s.gaps, func(e inspection.Entry) bool { return e.Drop.RunID == p.runID })
+	switch {
+	case !p.closed.IsZero() || p.complete():
+		p.phase = inspection.ArmInspecting
+	case !p.armed.IsZero():
+		p.phase = inspection.ArmArmed
+	}
+	return p
+}
+
+func faulty(why string) inspection.ArmState {
+	return inspection.ArmState{Phase: inspection.ArmDecided, Fault: true, Why: why}
+}
+
+func (r *Request) state(ctx context.Context, last inspection.ArmState) inspection.ArmState {
+	s, p := r.station, r.progress()
+	switch {
+	case p.phase < inspection.ArmInspecting:
+		return inspection.ArmState{Phase: p.phase}
+	case p.unrecorded:
+		return faulty(p.fault)
+	}
+	part, err := s.store.NamedRun(ctx, s.name.Line, s.name.Station, p.runID)
+	if fault := r.progress().fault; fault != p.fault { // it happened during the read
+		return faulty(fault)
+	}
+	if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
+	}
+	if p.fault == "" && (!part.Complete || part.Frames() < p.frames) {
+		return r.incomplete(p)
+	}
+	return s.decide(ctx, p, &part, last)
+}
+
+// incomplete returns the state of a request whose frames are not all in its part.
+func (r *Request) incomplete(p progress) inspection.ArmState {
+	s := r.station
+	switch {
+	case p.armed.IsZero():
+		return faulty("this node does not know the request, and its part is not complete: inspect the part again")
+	case p.inFlight || time.Since(p.lastImage) < s.seq.timeout:
+		return inspection.ArmState{Phase: inspection.ArmInspecting}
+	}
+	const why = "an image was not recorded, or repeats an earlier one of this serial: check assay status and the camera"
+	s.step(func(now time.Time) { s.seq.fail(r.request, why, now) })
+	return faulty(why)
+}
+
+// decide asks the interlock.
+func (s *Station) decide(ctx context.Context, p progress, part *inspection.Part, last inspection.ArmState) inspection.ArmState {
+	if part.Serial == "" && p.serial != "" {
+		part.InDoubt = fmt.Sprintf("%q stands for a code that was not read: bind the part's serial, or inspect it again", p.serial)
+	}
+	answer := inspection.MayPass(part, inspection.InterlockTerms{})
+	state := inspection.ArmState{Phase: inspection.ArmDecided, OK: answer.Yes, Verdict: part.Verdict, Part: part}
+	if last.Part != nil && last.Part.Revision == part.Revision {
+		state.Part, state.Defects, state.Fault = last.Part, last.Defects, last.Fault
+	} else if err := s.readEvidence(ctx, &state); err != nil {
+		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
+	}
+	if !answer.Yes {
+		state.Why = cmp.Or(p.fault, answer.Why)
+		if state.Verdict == inspection.Pass {
+			state.Verdict = inspection.Undetermined
+		}
+	}
+	return state
+}
+
+// readEvidence sets Defects and Fault from the frames that are not PASS.
+func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) error {
+	for _, view := range state.Part.Views {
+		if view.Verdict() == inspection.Pass {
+			continue
+		}
+		for _, id := range view.Results {
+			result, err := s.store.Get(ctx, id)
+			if err != nil {
+				return err
+			}
+			if result.Effective.Verdict != inspection.Pass {
+				state.Defects += calledDefects(result.Judgements)
+				state.Fault = state.Fault || result.Frame.Key.Camera == gapCamera
+			}
+		}
+	}
+	return nil
+}
+
+// calledDefects returns the largest count of one judgement: several judgements of a frame find the same defects.
+func calledDefects(judgements []inspection.Judgement) (most int) {
+	for _, j := range judgements {
+		n := 0
+		for _, d := range j.Defects {
+			if d.Called && j.Role != inspection.RoleShadow {
+				n++
+			}
+		}
+		most = max(most, n)
+	}
+	return most
+}

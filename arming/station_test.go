@@ -1,0 +1,232 @@
+package arming_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/arming"
+	"github.com/assay-vision/assay/arming/armingtest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const pass, fail, undetermined = inspection.Pass, inspection.Fail, inspection.Undetermined
+
+type line struct {
+	*armingtest.Line
+	t *testing.T
+}
+
+func onLine(t *testing.T, test func(l line)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		l := line{armingtest.New(t), t}
+		l.Restart(5 * time.Second)
+		test(l)
+	})
+}
+
+// watch returns a function that gives the latest state. No virtual time passes in it, so only events can update it.
+func (l line) watch(r *arming.Request) func() inspection.ArmState {
+	var last inspection.ArmState
+	go func() {
+		for s := range r.States(l.t.Context()) {
+			last = s
+		}
+	}()
+	return func() inspection.ArmState { synctest.Wait(); return last }
+}
+
+func (l line) arm(serial string) func() inspection.ArmState {
+	time.Sleep(10 * time.Millisecond)
+	r, err := l.Station.Arm(serial, 0)
+	l.must(err)
+	time.Sleep(10 * time.Millisecond)
+	return l.watch(r)
+}
+
+func (l line) must(err error) {
+	l.t.Helper()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+func (l line) want(s inspection.ArmState, v inspection.Verdict) {
+	l.t.Helper()
+	if s.Phase != inspection.ArmDecided || s.Verdict != v || s.OK != (v == pass) {
+		l.t.Fatalf("got %+v, want %v", s, v)
+	}
+}
+
+func (l line) wantStored(serial string, v inspection.Verdict) {
+	l.t.Helper()
+	synctest.Wait()
+	if p, err := l.LatestRun(l.t.Context(), "l", "s", serial); err != nil || p.Verdict != v {
+		l.t.Fatalf("the store has %s as %v (%v), want %v", serial, p.Verdict, err, v)
+	}
+}
+
+func (l line) wantStopped(serial string) {
+	l.t.Helper()
+	p, err := l.Station.LatestRun(l.t.Context(), serial)
+	if l.must(err); inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
+		l.t.Fatalf("the interlock passes %s", serial)
+	}
+}
+
+func TestAStateFollowsOperatorDecisionsWithoutPolling(t *testing.T) {
+	onLine(t, func(l line) {
+		a := l.arm("A")
+		id := l.Trigger(fail)
+		l.want(a(), fail)
+		l.Decide(id, inspection.JudgedGood)
+		l.want(a(), pass)
+		l.Decide(id, inspection.JudgedBad)
+		l.want(a(), fail)
+	})
+}
+
+func TestASerialThatComesAgainDoesNotPassOnItsOldRun(t *testing.T) {
+	onLine(t, func(l line) {
+		first := l.arm("A")
+		l.Trigger(pass)
+		l.want(first(), pass)
+		second := l.arm("A")
+		l.wantStopped("A")
+		time.Sleep(5 * time.Second)
+		l.want(second(), undetermined)
+		l.want(first(), undetermined)
+		l.wantStored("A", undetermined)
+		third := l.arm("A")
+		l.Trigger(pass)
+		l.want(third(), pass)
+		l.wantStored("A", pass)
+	})
+}
+
+func TestAnExtraImageStopsThePartEvenWhileTheDiskIsFull(t *testing.T) {
+	onLine(t, func(l line) {
+		a := l.arm("A")
+		l.Trigger(pass)
+		l.want(a(), pass)
+		l.DiskFull.Store(true)
+		extra := l.Capture()
+		if err := l.Station.Assign(l.t.Context(), &extra).Prepare(l.t.Context()); !errors.Is(err, inspection.ErrDiskFull) {
+			l.t.Fatalf("got %v, want the image refused until the fault is recorded", err)
+		}
+		l.want(a(), undetermined)
+		l.wantStopped("A")
+		l.DiskFull.Store(false)
+		time.Sleep(time.Second)
+		l.wantStored("A", undetermined)
+	})
+}
+
+func TestARedeliveryKeepsItsRequest(t *testing.T) {
+	onLine(t, func(l line) {
+		a, frame := l.arm("A"), l.Capture()
+		l.DiskFull.Store(true)
+		_ = l.Deliver(frame, fail)
+		l.DiskFull.Store(false)
+		b := l.arm("B")
+		l.must(l.Deliver(frame, fail))
+		l.Trigger(pass)
+		l.want(a(), fail)
+		l.want(b(), pass)
+
+		l.Restart(time.Hour)
+		c := l.arm("C")
+		frame.Frame.Capture.Received = time.Now() // from a client that states no age
+		l.must(l.Deliver(frame, fail))
+		l.Trigger(pass)
+		l.want(c(), pass)
+	})
+}
+
+func TestAnExtraImageAcrossARestart(t *testing.T) {
+	onLine(t, func(l line) {
+		a := l.arm("A")
+		l.Trigger(pass)
+		time.Sleep(time.Second)
+		extra, lost := l.Capture(), l.arm("B")
+		l.Restart(time.Hour)
+		a = l.watch(l.Station.Follow(a().RunID))
+		l.want(a(), pass)
+		l.want(l.watch(l.Station.Follow(lost().RunID))(), undetermined)
+		c := l.arm("C")
+		l.must(l.Deliver(extra, pass))
+		l.want(a(), undetermined)
+		l.Trigger(pass)
+		l.want(c(), pass)
+	})
+}
+
+func TestAPartWaitsForEveryAssignedFrame(t *testing.T) {
+	onLine(t, func(l line) {
+		a, side, top := l.arm("A"), l.Capture(), l.Capture()
+		recipe := &inspection.Recipe{Views: []string{"top"}}
+		side.Recipe, side.Frame.View, top.Recipe, top.Frame.View = recipe, "side", recipe, "top"
+		d := l.Station.Assign(l.t.Context(), &side)
+		l.must(l.Deliver(top, pass))
+		time.Sleep(time.Minute)
+		if s := a(); s.Phase != inspection.ArmInspecting {
+			l.t.Fatalf("got %+v while a frame is being judged", s)
+		}
+		d.Done() // and never recorded
+		l.want(a(), undetermined)
+		l.wantStored("A", undetermined)
+	})
+}
+
+func TestACameraGapCountsOnce(t *testing.T) {
+	onLine(t, func(l line) {
+		a, drop := l.arm("A"), inspection.Drop{Key: l.Capture().Frame.Key, First: 1, Last: 1}
+		l.Station.Lose(context.Background(), drop)
+		l.want(a(), undetermined)
+		b := l.arm("B")
+		l.Station.Lose(context.Background(), drop)
+		l.Trigger(pass)
+		l.want(b(), pass)
+	})
+}
+
+func TestAPartWithoutASerialPassesAndAnUnreadOneDoesNot(t *testing.T) {
+	onLine(t, func(l line) {
+		none := l.arm("")
+		l.Trigger(pass)
+		l.want(none(), pass)
+		unread := l.arm("NoRead")
+		id := l.Trigger(pass)
+		l.want(unread(), undetermined)
+		_, err := l.SetSerial(l.t.Context(), id, "A")
+		l.must(err)
+		l.want(unread(), pass)
+	})
+}
+
+func TestWhichFramesARequestTakes(t *testing.T) {
+	onLine(t, func(l line) {
+		for name, c := range map[string]struct {
+			change func(f *inspection.Frame)
+			taken  bool
+		}{
+			"simulated":         {func(f *inspection.Frame) { f.Simulated = true }, false},
+			"own run id":        {func(f *inspection.Frame) { f.RunID = "r" }, false},
+			"line-scan segment": {func(f *inspection.Frame) { f.RunID, f.Segments = "r", 2 }, true},
+			"old":               {func(f *inspection.Frame) { f.Capture.Age = time.Second }, false},
+			"held up":           {func(f *inspection.Frame) { f.Capture.Doubt = time.Second }, false},
+			"whole seconds":     {func(f *inspection.Frame) { f.Capture.Doubt, f.CapturedAt = time.Second, time.Unix(1, 0) }, true},
+		} {
+			l.Restart(time.Hour)
+			a, job := l.arm(name), l.Capture()
+			c.change(&job.Frame)
+			l.Station.Assign(l.t.Context(), &job)
+			if got := job.Frame.RunID == a().RunID; got != c.taken {
+				l.t.Errorf("%s: taken is %t, want %t", name, got, c.taken)
+			}
+		}
+	})
+}

@@ -1,0 +1,169 @@
+package plc
+
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Addresses of the holding registers, which the PLC writes.
+const (
+	HoldingSerial    = 0 // 32 registers
+	HoldingRequest   = 32
+	HoldingHeartbeat = 33
+	HoldingCount     = 34
+)
+
+// Addresses of the input registers, which the node writes.
+const (
+	InputHeartbeat = 0
+	InputReady     = 1
+	InputAlarms    = 2
+	InputArmed     = 3
+	InputParts     = 4 // 32 bits, high word first
+	InputNG        = 6 // 32 bits, high word first
+	InputEcho      = 8
+	InputSlots     = 16
+	InputCount     = InputSlots + Slots*SlotSize
+)
+
+// Request n is answered in slot n mod Slots. A slot holds number, verdict, flags and defect count.
+const (
+	Slots    = 8
+	SlotSize = 4
+)
+
+// The flags of a slot.
+const (
+	FlagOK = 1 << iota
+	FlagNG
+	FlagError
+)
+
+// part is one request of the PLC. Its identity tells it from an earlier request with the same number.
+type part struct {
+	number uint16
+	order  uint64
+	serial string
+	misuse string // why its slot never says OK
+	state  inspection.ArmState
+}
+
+// registers is the memory of one station: a pure state machine that turns writes into requests, and their states into
+// input registers.
+type registers struct {
+	holding     [HoldingCount]uint16
+	serialKnown bool // the serial was written since the node started, and by the PLC that is in control
+	slots       [Slots]*part
+	last, armed *part
+	requests    uint64
+	parts, ng   uint32
+}
+
+// write stores holding registers, which must be in range. It returns the request that they make, or nil.
+func (r *registers) write(address int, values []uint16) *part {
+	copy(r.holding[address:], values)
+	r.serialKnown = r.serialKnown || address == HoldingSerial
+	if address > HoldingRequest || address+len(values) <= HoldingRequest {
+		return nil
+	}
+	p := &part{number: r.holding[HoldingRequest], order: r.requests, serial: r.serial()}
+	switch {
+	case p.number == 0:
+		for i := range r.slots {
+			r.replace(i, nil)
+		}
+		r.last, r.armed = nil, nil
+		return nil
+	case r.last != nil && r.last.number == p.number && r.last.serial == p.serial: // a retry, or a cyclic write
+		return nil
+	}
+	slot := int(p.number % Slots)
+	switch old := r.slots[slot]; {
+	case old != nil && old.number == p.number: // either part may be the one at the gate
+		p.misuse = "the number was used for two parts: change serial and number together, and write 0 after a restart"
+	case !r.serialKnown:
+		p.misuse = "no serial was written: write registers 0 to 32 in one request, with zeros for a part without a serial"
+	case inspection.ValidName("serial", p.serial) != nil:
+		p.misuse = "the serial is not text: write ASCII or UTF-8, high byte first"
+	}
+	if r.armed != nil && r.armed.number == p.number {
+		r.armed = nil
+	}
+	r.replace(slot, p)
+	r.last = p
+	r.requests++
+	return p
+}
+
+// serial ends at the first NUL: PLC strings keep the rest of a longer predecessor behind it.
+func (r *registers) serial() string {
+	if !r.serialKnown {
+		return ""
+	}
+	var b []byte
+	for _, v := range r.holding[HoldingSerial:HoldingRequest] {
+		b = binary.BigEndian.AppendUint16(b, v)
+	}
+	serial, _, _ := strings.Cut(string(b), "\x00")
+	return inspection.CleanName(serial)
+}
+
+func (r *registers) replace(slot int, p *part) {
+	if old := r.slots[slot]; old != nil { // if it has no verdict, it counts as NG
+		r.update(old, inspection.ArmState{Phase: inspection.ArmDecided}, false)
+	}
+	r.slots[slot] = p
+}
+
+// holds reports whether a request still has its slot.
+func (r *registers) holds(p *part) bool { return r.slots[p.number%Slots] == p }
+
+// update takes the new state of a request. armed says whether the station is or was armed for it.
+func (r *registers) update(p *part, state inspection.ArmState, armed bool) {
+	if !r.holds(p) {
+		return
+	}
+	if armed && (r.armed == nil || r.armed.order < p.order) {
+		r.armed = p
+	}
+	if p.misuse != "" {
+		state = inspection.ArmState{Phase: state.Phase}
+	}
+	if state.Phase == inspection.ArmDecided && p.state.Phase != inspection.ArmDecided {
+		r.parts++
+		if !state.OK {
+			r.ng++
+		}
+	}
+	p.state = state
+}
+
+// inputs returns the input registers, without heartbeat, ready and alarms.
+func (r *registers) inputs() (in [InputCount]uint16) {
+	if r.armed != nil {
+		in[InputArmed] = r.armed.number
+	}
+	in[InputParts], in[InputParts+1] = uint16(r.parts>>16), uint16(r.parts)
+	in[InputNG], in[InputNG+1] = uint16(r.ng>>16), uint16(r.ng)
+	in[InputEcho] = r.holding[HoldingHeartbeat]
+	for i, p := range r.slots {
+		if p != nil && p.state.Phase == inspection.ArmDecided {
+			s := p.state
+			copy(in[InputSlots+i*SlotSize:], []uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Defects, math.MaxUint16))})
+		}
+	}
+	return in
+}
+
+func flags(s inspection.ArmState) uint16 {
+	switch {
+	case s.OK:
+		return FlagOK
+	case s.Fault || s.Verdict == inspection.Undetermined:
+		return FlagNG | FlagError
+	}
+	return FlagNG
+}

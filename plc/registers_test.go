@@ -1,0 +1,100 @@
+package plc
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var passed = inspection.ArmState{Phase: inspection.ArmDecided, OK: true, Verdict: inspection.Pass}
+
+func block(serial string, number uint16) []uint16 {
+	values := make([]uint16, HoldingRequest, HoldingCount)
+	for i := range len(serial) {
+		values[i/2] |= uint16(serial[i]) << (8 - i%2*8)
+	}
+	return append(values, number)
+}
+
+func (r *registers) slot(n uint16) [SlotSize]uint16 {
+	in := r.inputs()
+	return [SlotSize]uint16(in[InputSlots+n%Slots*SlotSize:])
+}
+
+// Numbers repeat, jump and reset, and states arrive in any order, also for requests that have lost their slot.
+func TestASlotSaysOKOnlyForTheOnePartWithItsNumber(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var r registers
+		var all, sinceReset []*part
+		good := map[*part]bool{}
+		t.Repeat(map[string]func(*rapid.T){
+			"write": func(t *rapid.T) {
+				n := rapid.SampledFrom([]uint16{1, 2, 9, 7, 65535, 0}).Draw(t, "number")
+				serial := rapid.SampledFrom([]string{"A", "B", ""}).Draw(t, "serial")
+				switch p := r.write(0, block(serial, n)); {
+				case n == 0:
+					sinceReset = nil
+				case p != nil:
+					all, sinceReset = append(all, p), slices.Insert(sinceReset, 0, p)
+				case sinceReset[0].number != n || sinceReset[0].serial != serial:
+					t.Fatalf("request %d for %q was ignored", n, serial)
+				}
+			},
+			"update": func(t *rapid.T) {
+				if len(all) > 0 {
+					p, state := all[len(all)-1-rapid.IntRange(0, len(all)-1).Draw(t, "back")], passed
+					if good[p] = rapid.Bool().Draw(t, "good"); !good[p] {
+						state.OK, state.Verdict = false, inspection.Review
+					}
+					r.update(p, state, true)
+				}
+			},
+			"": func(t *rapid.T) {
+				for i := range uint16(Slots) {
+					own := slices.DeleteFunc(slices.Clone(sinceReset), func(p *part) bool { return p.number%Slots != i })
+					want := len(own) > 0 && good[own[0]] && (len(own) == 1 || own[1].number != own[0].number)
+					got := r.slot(i)
+					if (got[2] == FlagOK) != want || (got[1] == 1) != want || got[0] != 0 && got[0] != own[0].number {
+						t.Fatalf("slot %d is %v, want OK: %t", i, got, want)
+					}
+				}
+			},
+		})
+	})
+}
+
+func TestNumbersWrapAndCountersCarry(t *testing.T) {
+	var r registers
+	for i := range 70_000 {
+		n := uint16(i%65535 + 1)
+		r.update(r.write(0, block("", n)), passed, true)
+		if got := r.slot(n); got != [SlotSize]uint16{n, 1, FlagOK} || r.inputs()[InputArmed] != n {
+			t.Fatalf("part %d has the slot %v", i, got)
+		}
+	}
+	if in := r.inputs(); [4]uint16(in[InputParts:]) != [4]uint16{1, 70_000 - 65536} {
+		t.Errorf("counters are %v, want 70000 and 0", in[InputParts:InputEcho])
+	}
+}
+
+func TestANumberWhoseSerialWasLostInARestartIsAnError(t *testing.T) {
+	var r registers
+	r.update(r.write(HoldingRequest, []uint16{5}), passed, true)
+	if got := r.slot(5); got != [SlotSize]uint16{5, 0, FlagNG | FlagError} {
+		t.Errorf("got %v, want Error", got)
+	}
+}
+
+func FuzzSerialRegisters(f *testing.F) {
+	f.Add("SN1\x00rest")
+	f.Add("\xff")
+	f.Fuzz(func(t *testing.T, serial string) {
+		p := new(registers).write(0, block(serial[:min(len(serial), 64)], 1))
+		if err := inspection.ValidName("serial", p.serial); (err == nil) != (p.misuse == "") {
+			t.Errorf("serial %q: %v, misuse %q", p.serial, err, p.misuse)
+		}
+	})
+}

@@ -1,0 +1,55 @@
+package plc
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Templates are the answers of the text interface. {name} is a placeholder.
+type Templates struct {
+	Armed, Result string // to TRIG
+	OK, NG        string // to ASK
+	Error         string // to anything else
+	LineEnd       string
+}
+
+// DefaultTemplates returns the answers that docs/mes.md describes.
+func DefaultTemplates() Templates {
+	return Templates{
+		Armed: "ARMED {serial}", Result: "RESULT {serial} {verdict}", OK: "OK {serial}", NG: "NG {serial} {reason}",
+		Error: "ERROR {reason}", LineEnd: "\r\n",
+	}
+}
+
+var placeholder = regexp.MustCompile(`\{\w+\}`)
+
+// Validate refuses unknown placeholders, and answers that are the same for good and bad parts.
+func (t Templates) Validate() error {
+	for _, f := range [...]struct{ name, text, known string }{
+		{"armed", t.Armed, "{serial}"}, {"result", t.Result, "{serial} {verdict} {code} {ok} {defects}"},
+		{"ok", t.OK, "{serial}"}, {"ng", t.NG, "{serial} {reason}"}, {"error", t.Error, "{reason}"},
+	} {
+		if f.text == "" {
+			return fmt.Errorf("%s is empty: leave it out for the default", f.name)
+		}
+		for _, p := range placeholder.FindAllString(f.text, -1) {
+			if !slices.Contains(strings.Fields(f.known), p) {
+				return fmt.Errorf("%s has the unknown placeholder %s: use %s", f.name, p, f.known)
+			}
+		}
+	}
+	if fill(t.Result, "{verdict}", "", "{code}", "", "{ok}", "") == t.Result {
+		return fmt.Errorf("result %q has no verdict: add {verdict}, {code} or {ok}", t.Result)
+	}
+	if t.OK == t.NG || t.OK == t.Error {
+		return fmt.Errorf("ok %q is also the answer for a part that may not pass: change it", t.OK)
+	}
+	return nil
+}
+
+// fill replaces in one pass, so that a serial cannot bring a placeholder in.
+func fill(template string, pairs ...string) string {
+	return strings.NewReplacer(pairs...).Replace(template)
+}
