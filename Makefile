@@ -32,6 +32,10 @@ demo-teach: build ## Teach a product from 20 good images, learn from an operator
 fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade fine` (MODELS=my-models)
 	@scripts/fine.sh "$(or $(MODELS),my-models)"
 
+.PHONY: demo-line
+demo-line: build ## Six boards in an SMT line with Hermes: bad ones are diverted, even when the node is killed
+	@bin/assay demo --hermes
+
 .PHONY: demo-cluster
 demo-cluster: build ## Three nodes share the work of one camera, and one of them is killed (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres

@@ -178,6 +178,21 @@ var importRules = []importRule{
 		external: []string{"go.yaml.in/yaml/v3", "google.golang.org/grpc"},
 	},
 	{
+		// IPC-HERMES-9852. Pure: no socket, no clock (ADR 0047).
+		path:     "hermes",
+		internal: []string{"inspection"},
+	},
+	{
+		path:     "hermes/bridge",
+		internal: []string{"inspection", "proto", "hermes"},
+		external: []string{"google.golang.org/grpc"},
+	},
+	{
+		path:     "hermes/sim",
+		internal: []string{"hermes"},
+		external: []string{"github.com/google/uuid"},
+	},
+	{
 		// Which recipe revision and model version judge.
 		path:     "catalog",
 		internal: []string{"inspection", "inspection/recipe", "models", "inference", "inference/plan", "store"},
@@ -210,7 +225,7 @@ var importRules = []importRule{
 	},
 	{
 		path:     "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "learn", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "store/pgserver"},
+		internal: []string{"inspection", "proto", "models", "node", "teach", "learn", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "hermes", "hermes/bridge", "hermes/sim", "store/pgserver"},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
 			"github.com/dustin/go-humanize", "golang.org/x/term",

@@ -97,7 +97,9 @@ func (s *Server) handleReadyz(w http.ResponseWriter, r *http.Request) {
 		Ready    bool     `json:"ready"`
 		Reasons  []string `json:"reasons"`
 		Warnings []string `json:"warnings"`
-	}{st.Ready, orEmpty(st.Reasons), orEmpty(st.Warnings)})
+
+		Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
+	}{st.Ready, orEmpty(st.Reasons), orEmpty(st.Warnings), s.waiting.list(access.Caller(r.Context()))})
 }
 
 func orEmpty(list []string) []string {

@@ -155,6 +155,11 @@ func (s *Server) mayPass(ctx context.Context, r *assayv1.MayPassRequest) (*assay
 	}
 	resp := fromPassage(inspection.MayPass(&latest, terms))
 	resp.Part = proto.FromPart(latest)
+	if r.GetUnits() {
+		if resp.Units, err = s.units(ctx, &latest, terms); err != nil {
+			return nil, err
+		}
+	}
 	return resp, nil
 }
 

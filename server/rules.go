@@ -57,6 +57,7 @@ var rules = ruleTable{
 		"/assay.v1.PartService/DisposePart", "POST /v1/parts/{id}/dispositions",
 	},
 	{access.Assign, ofLine}: {
+		"/assay.v1.ConveyorService/ReportWaiting",
 		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial",
 		"/assay.v1.JobService/SetJob", "PUT /v1/job",
 		"/assay.v1.StationService/Arm",

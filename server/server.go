@@ -48,6 +48,7 @@ type Server struct {
 
 	anonymous anonymousBudget
 	readiness readiness
+	waiting   waitingBoards
 	viewer    *viewer
 
 	streams  atomic.Int64 // camera streams that said Hello
@@ -172,6 +173,7 @@ func (s *Server) register() {
 		assayv1.RegisterPeerServiceServer(s.grpc, &peerService{srv: s})
 	}
 	assayv1.RegisterClusterServiceServer(s.grpc, &clusterService{srv: s})
+	assayv1.RegisterConveyorServiceServer(s.grpc, &conveyorService{srv: s})
 	assayv1.RegisterAccessServiceServer(s.grpc, &accessService{srv: s})
 	assayv1.RegisterCertificateServiceServer(s.grpc, &certificateService{srv: s})
 	healthgrpc.RegisterHealthServer(s.grpc, &healthService{srv: s})

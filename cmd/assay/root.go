@@ -63,7 +63,7 @@ func (a *app) addCommands(root *cobra.Command) {
 	}
 	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand())
 	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
-		a.deliveriesCommand(), cameras.Command(&a.App))
+		a.deliveriesCommand(), cameras.Command(&a.App), a.hermesCommand())
 	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.templateCommand(), a.evalCommand())
 	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
 	shown := demo.Commands{Receive: receive, PrintPart: a.received, DrawResult: a.drawResult}

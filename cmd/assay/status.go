@@ -74,6 +74,9 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 		}
 		fmt.Fprintf(w, "days left\t%s\n", days)
 	})
+	for _, b := range s.GetWaiting() {
+		fmt.Fprintln(a.Out, cli.WaitingLine(b))
+	}
 	for _, reason := range s.GetReasons() {
 		fmt.Fprintln(a.Out, "NOT READY:", reason)
 	}

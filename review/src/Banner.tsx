@@ -1,4 +1,5 @@
 import { useStation } from './context.ts'
+import { WaitingBoards } from './WaitingBoards.tsx'
 
 /** What is wrong and what to do about it: a node that is away or does not judge, others whose boards are not here, words that it refused. */
 export function Banner({ teaching }: { teaching: boolean }) {
@@ -18,5 +19,5 @@ export function Banner({ teaching }: { teaching: boolean }) {
       {t[r.words[0].kind]}: {r.refused} <button className="plain" onClick={() => station.drop(r.id)}>{t.drop}</button></li>)}</ul>
       <button className="plain" onClick={() => station.retry()}>{t.again}</button></div>)
   }
-  return <div className="banner" role="alert">{lines}</div>
+  return <div className="banner" role="alert">{lines}<WaitingBoards /></div>
 }

@@ -10,7 +10,8 @@ export class Refused extends Error {
 /** The status with which the node refuses a decision on a state that has changed since. */
 export const staleStatus = 412
 
-export interface Ready { ready: boolean; reasons: string[]; warnings: string[] }
+export interface WaitingBoard { line: string; station: string; serial: string; reason: string; detail: string }
+export interface Ready { ready: boolean; reasons: string[]; warnings: string[]; waiting?: WaitingBoard[] }
 
 /** The node does not know who asks. */
 export class Stranger extends Error {}

@@ -67,7 +67,7 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 	var boards int
 	var stay float64
 	var dir string
-	var teach, cluster, mes, faulty bool
+	var teach, cluster, mes, smt, faulty bool
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Start a node, inspect rendered boards, and compare with the ground truth",
@@ -99,6 +99,8 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 				run = a.demoTeach
 			case mes:
 				run = a.demoMES
+			case smt:
+				run = a.demoHermes
 			case cluster:
 				run = a.demoCluster
 				if !cmd.Flags().Changed("boards") {
@@ -112,7 +114,8 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
 	cmd.Flags().BoolVar(&mes, "mes", false, "show the MES interlock, and webhook delivery after a receiver outage")
 	cmd.Flags().BoolVar(&faulty, "faulty", false, "simulate a line on which most boards have many defects or dust, to practise reviewing")
-	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "faulty")
+	cmd.Flags().BoolVar(&smt, "hermes", false, "show how verdicts travel with six boards through an SMT line")
+	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "hermes", "faulty")
 	cmd.Flags().IntVar(&boards, "boards", 60, fmt.Sprintf("boards to send (with --cluster %d)", clusterBoards))
 	cmd.Flags().Float64Var(&stay, "stay", -1, "seconds to keep the node up afterwards (default: until Ctrl-C on a terminal, else 0)")
 	cmd.Flags().StringVar(&dir, "dir", "", "folder for the node's recipe and data, kept (default: a temporary one, removed)")

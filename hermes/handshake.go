@@ -1,0 +1,104 @@
+package hermes
+
+import "fmt"
+
+// Side names one of the two machines of a connection.
+type Side int
+
+// The sides.
+const (
+	Upstream Side = iota
+	Downstream
+)
+
+// String returns the side's name.
+func (s Side) String() string { return [...]string{"upstream", "downstream"}[s] }
+
+// Other returns the opposite side.
+func (s Side) Other() Side { return 1 - s }
+
+// Handshake is the state of one connection, as the standard's state chart defines it. Each field holds the message
+// that is in force, or nil. The zero value is a new connection.
+type Handshake struct {
+	Description    [2]*Message // by the side that sent it
+	Board, Ready   *Message
+	Start          *Message
+	Stop, Finished *Message // the second of the two ends the transport, and clears all but Description
+}
+
+// Open reports whether both machines have sent their ServiceDescription.
+func (h Handshake) Open() bool { return h.Description[Upstream] != nil }
+
+// AtRest reports whether the connection is open and no transport is under way.
+func (h Handshake) AtRest() bool { return h.Open() && h.Start == nil }
+
+// Next returns the state after one side has sent a message, or ErrProtocol. Messages that are not part of the state
+// chart change nothing.
+func (h Handshake) Next(from Side, m Message) (Handshake, error) {
+	if err := checkAttributes(m); err != nil {
+		return h, err
+	}
+	next, legal := h, true
+	switch m.Name {
+	case ServiceDescription:
+		legal = h.Description[from] == nil && (from == Downstream || h.Description[Downstream] != nil)
+		next.Description[from] = &m
+	case BoardAvailable, RevokeBoardAvailable, BoardForecast, TransportFinished:
+		legal = from == Upstream && h.Open() && next.fromUpstream(m)
+	case MachineReady, RevokeMachineReady, StartTransport, StopTransport:
+		legal = from == Downstream && h.Open() && next.fromDownstream(m)
+	}
+	if !legal {
+		return h, fmt.Errorf("%w: %s from %s is out of sequence, or names another board", ErrProtocol, m.Name, from)
+	}
+	if next.Stop != nil && next.Finished != nil {
+		next = Handshake{Description: h.Description}
+	}
+	return next, nil
+}
+
+func (h *Handshake) fromUpstream(m Message) (legal bool) {
+	switch {
+	case m.Name == TransportFinished:
+		legal, h.Finished = h.Finished == nil && h.transports(m), &m
+	case h.Start != nil: // it crossed StartTransport on the wire, and is ignored
+		legal = h.Finished == nil
+	case m.Name == BoardAvailable:
+		legal, h.Board = h.Board == nil, &m
+	case m.Name == RevokeBoardAvailable:
+		legal, h.Board = h.Board != nil, nil
+	default:
+		legal = h.Board == nil
+	}
+	return legal
+}
+
+func (h *Handshake) fromDownstream(m Message) (legal bool) {
+	switch {
+	case m.Name == StopTransport:
+		legal, h.Stop = h.Stop == nil && h.transports(m), &m
+	case h.Start != nil:
+	case m.Name == MachineReady:
+		legal, h.Ready = h.Ready == nil, &m
+	case m.Name == RevokeMachineReady:
+		legal, h.Ready = h.Ready != nil, nil
+	default: // StartTransport needs no board: it may have crossed a revocation
+		legal, h.Start = h.Ready != nil, &m
+	}
+	return legal
+}
+
+func (h *Handshake) transports(m Message) bool {
+	return h.Start != nil && h.Start.BoardID() == m.BoardID()
+}
+
+// checkAttributes checks only those attributes that decide where a board goes.
+func checkAttributes(m Message) error {
+	switch {
+	case (m.Name == BoardAvailable || m.Name == StartTransport) && m.BoardID() == "":
+		return fmt.Errorf("%w: %s has no BoardId", ErrProtocol, m.Name)
+	case (m.Name == BoardAvailable || m.Name == MachineReady) && (m.Quality() < Unknown || m.Quality() > Failed):
+		return fmt.Errorf("%w: %s has FailedBoard=%q: want 0, 1 or 2", ErrProtocol, m.Name, m.Get("FailedBoard"))
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+package hermes
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// neighbour sends random messages that are legal as far as it knows. Messages are delayed in both directions.
+type neighbour struct {
+	Handshake
+	inbox, outbox []Message
+	startedOn     [2]*Message // the offer and the MachineReady on which it sent its last StartTransport
+}
+
+type world struct {
+	*rand.Rand
+	t       *testing.T
+	seed    uint64
+	lane    *Lane
+	peers   [2]*neighbour
+	verdict Ruling
+	answers []Answer
+	cleared map[string]bool // by BoardID: the interlock said yes after the lane had read the last StartTransport
+	moves   [3]int          // by quality
+}
+
+func (w *world) check(ok bool, format string, args ...any) {
+	if !ok {
+		w.t.Fatalf("seed %d: %s", w.seed, fmt.Sprintf(format, args...))
+	}
+}
+
+func (w *world) speak(side Side) {
+	n := w.peers[side]
+	options := []Message{New(ServiceDescription), ready(Quality(w.IntN(6) / 4 * w.IntN(3))), board(strconv.Itoa(w.IntN(3))).WithQuality(Quality(w.IntN(3)))}
+	if w.IntN(8) == 0 {
+		options = append(options, New(RevokeBoardAvailable), New(RevokeMachineReady), New(BoardForecast))
+	}
+	if n.Start != nil {
+		outcome := min(Complete, Transfer(1+w.IntN(12)))
+		options = []Message{EndTransport(StopTransport, *n.Start, outcome), EndTransport(TransportFinished, *n.Start, outcome)}
+	} else if n.Board != nil {
+		options = append(options, New(StartTransport, "BoardId", n.Board.BoardID()))
+	}
+	m := options[w.IntN(len(options))]
+	if next, err := n.Next(side, m); err == nil {
+		if m.Name == StartTransport {
+			n.startedOn = [2]*Message{n.Board, n.Ready}
+		}
+		n.Handshake, n.outbox = next, append(n.outbox, m)
+	}
+}
+
+func (w *world) event() {
+	l, side := w.lane, Side(w.IntN(2))
+	switch n, roll := w.peers[side], w.IntN(1000); {
+	case n == nil:
+		if side == Downstream || l.WantsUpstream() {
+			w.peers[side] = &neighbour{}
+			l.Connected(side)
+		}
+	case roll < 1:
+		w.lane, w.peers, w.answers = NewLane(l.cfg, l.now, l.Board()), [2]*neighbour{}, nil
+	case roll < 3:
+		l.Disconnect(side, io.EOF)
+	case roll < 8 && l.cfg.Machine:
+		l.Remove()
+	case roll < 60:
+		l.Moved(min(Complete, Transfer(2+w.IntN(9))))
+	case roll < 130:
+		if w.IntN(3) == 0 {
+			w.verdict = []Ruling{pass, pass, pass, fail, review, noAnswer}[w.IntN(6)]
+		}
+		job, r := l.Inspection(), w.verdict
+		w.answers = append(w.answers, Answer{Ruling: r, ID: job.ID, Confirm: job.Confirm})
+		w.cleared[job.Serial] = w.cleared[job.Serial] || r.Quality == Good
+	case roll < 250 && len(w.answers) > 0:
+		l.Answer(w.answers[0])
+		w.answers = w.answers[1:]
+	case roll < 600:
+		w.speak(side)
+	case roll < 800 && len(n.outbox) > 0:
+		if n.outbox[0].Name == StartTransport {
+			clear(w.cleared)
+		}
+		l.Receive(side, n.outbox[0])
+		n.outbox = n.outbox[1:]
+	case len(n.inbox) > 0:
+		next, err := n.Next(side.Other(), n.inbox[0])
+		w.check(err == nil, "%v", err)
+		if pong, ok := Pong(n.inbox[0]); ok && w.seed%3 > 0 {
+			n.outbox = append(n.outbox, pong)
+		}
+		n.Handshake, n.inbox = next, n.inbox[1:]
+	}
+}
+
+func (w *world) step() {
+	w.lane.Tick(w.lane.now.Add(time.Duration(w.IntN(400)) * time.Millisecond))
+	w.event()
+	l := w.lane
+	moving := l.at(Leaving)
+	for _, a := range l.Actions() {
+		m := a.Message
+		w.check(m.Name != Notification && (m.Name != BoardAvailable || m.Quality() != Unknown), "sent %s", m)
+		if n := w.peers[a.To]; a.Close == nil {
+			n.inbox = append(n.inbox, m)
+		} else {
+			w.peers[a.To] = nil
+		}
+	}
+	if moving || !l.at(Leaving) {
+		return
+	}
+	on, real := w.peers[Downstream].startedOn, l.board.Available
+	believed, takes := on[0].Quality(), on[1].Quality()
+	w.moves[believed]++
+	w.check(on[0].BoardID() == real.BoardID() && believed == l.board.ruling.Quality, "%s moves as %s", real, on[0])
+	w.check(takes == Any || takes == believed, "%s moves into %s", on[0], on[1])
+	w.check(believed != Good || w.cleared[real.BoardID()] && real.Quality() != Failed, "%s moves as good", real)
+}
+
+// Whatever is delayed, cut or restarted, the handshake holds, and a board moves only as what downstream takes it for.
+func TestRandomInterleavings(t *testing.T) {
+	for _, machine := range []bool{false, true} {
+		w := &world{t: t, cleared: map[string]bool{}}
+		for w.seed = range uint64(30) {
+			cfg := testConfig(machine)
+			cfg.Hold, cfg.Reject = 10*time.Second, w.seed%2 == 0
+			w.Rand, w.lane, w.peers, w.answers = rand.New(rand.NewPCG(w.seed, 0)), NewLane(cfg, epoch, nil), [2]*neighbour{}, nil
+			for range 10_000 {
+				w.step()
+			}
+		}
+		t.Logf("machine %v: %d good and %d failed boards moved", machine, w.moves[Good], w.moves[Failed])
+		w.check(w.moves[Good] > 50 && w.moves[Failed] > 50, "too few boards moved to prove anything")
+	}
+}

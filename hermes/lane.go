@@ -1,0 +1,231 @@
+package hermes
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+)
+
+const (
+	// aliveEvery is the period of CheckAlive. A neighbour that promised to answer is dropped after maxUnanswered.
+	aliveEvery    = 10 * time.Second
+	maxUnanswered = 3
+)
+
+// Config describes a Lane.
+type Config struct {
+	Rules
+	// Machine gives the lane a conveyor place of its own. Otherwise it is a hop: the board waits in the upstream
+	// machine.
+	Machine   bool
+	MachineID string   // in a machine's ServiceDescription
+	LaneID    int      // likewise, from 1
+	NoRead    []string // further texts that stand for an unread barcode
+	// Resume is how long a board keeps its inspection while it is out of sight: revoked, disconnected, or during a
+	// restart. With 0 it is always inspected again.
+	Resume time.Duration
+}
+
+// Action is what the owner of a Lane must do on one connection: send Message, or close it if Close is set.
+type Action struct {
+	To      Side
+	Message Message
+	Close   error // the reason
+}
+
+// Lane is the state machine of one inspection place between two machines. Call Tick with the time, then report one
+// event, then call Actions; without events, do so several times a second. It is not safe for concurrent use.
+type Lane struct {
+	cfg     Config
+	now     time.Time
+	links   [2]link // by the neighbour's side
+	actions []Action
+	counter int // numbers pings, confirmations and inspections
+
+	board     *visit
+	delivered string // BoardID of the last board that left
+	in        intake
+	out       handover
+}
+
+// link is the connection to one neighbour.
+type link struct {
+	Handshake
+	connected  bool
+	pinged     time.Time
+	unanswered int
+}
+
+// NewLane returns a lane without connections. saved is the result of Board before a restart, or nil.
+func NewLane(cfg Config, now time.Time, saved *Board) *Lane {
+	l := &Lane{cfg: cfg, now: now}
+	if saved != nil {
+		l.restore(*saved)
+	}
+	return l
+}
+
+// Tick sets the time.
+func (l *Lane) Tick(now time.Time) { l.now = now }
+
+// WantsUpstream reports whether to connect to the upstream machine. A hop has nothing to say there until the
+// downstream machine has described itself.
+func (l *Lane) WantsUpstream() bool {
+	return !l.links[Upstream].connected && (l.cfg.Machine || l.links[Downstream].Description[Downstream] != nil)
+}
+
+// Connected reports a new connection: to upstream only if WantsUpstream, from downstream only if there is none.
+func (l *Lane) Connected(s Side) {
+	l.links[s] = link{connected: true, pinged: l.now}
+	switch {
+	case s == Downstream:
+	case l.cfg.Machine:
+		l.send(Upstream, Describe(l.cfg.MachineID, l.cfg.LaneID))
+	default:
+		l.send(Upstream, *l.links[Downstream].Description[Downstream])
+	}
+}
+
+// Disconnect ends a connection. A hop ends the other one too, so that each machine sees the loss of its neighbour.
+func (l *Lane) Disconnect(s Side, why error) {
+	if !l.links[s].connected {
+		return
+	}
+	if errors.Is(why, ErrProtocol) {
+		l.send(s, notify("1", "1", why.Error()))
+	}
+	if s == Upstream {
+		l.upstreamLost()
+	} else {
+		l.downstreamLost()
+	}
+	l.links[s] = link{}
+	l.actions = append(l.actions, Action{To: s, Close: why})
+	if !l.cfg.Machine {
+		l.Disconnect(s.Other(), fmt.Errorf("the %s connection ended", s))
+	}
+}
+
+// Receive reports a neighbour's message.
+func (l *Lane) Receive(from Side, m Message) {
+	k := &l.links[from]
+	if !k.connected {
+		return
+	}
+	next, err := k.Next(from, m)
+	if err != nil {
+		l.Disconnect(from, err)
+		return
+	}
+	k.Handshake, k.unanswered = next, 0
+	switch m.Name {
+	case CheckAlive:
+		l.checkAlive(from, m)
+	case MachineReady, RevokeMachineReady, BoardAvailable, RevokeBoardAvailable: // Actions acts on the new state
+	case StartTransport:
+		l.startRequested(m)
+	case StopTransport:
+		l.stopped(m)
+	case TransportFinished:
+		l.finished(m)
+	default:
+		if !l.cfg.Machine {
+			l.forward(from.Other(), m)
+		} else if m.Name == ServiceDescription && from == Downstream {
+			l.send(Downstream, Describe(l.cfg.MachineID, l.cfg.LaneID))
+		}
+	}
+}
+
+// Actions advances the lane, and returns what to do, in order. Save Board before doing it.
+func (l *Lane) Actions() []Action {
+	l.keepAlive(Upstream)
+	l.keepAlive(Downstream)
+	if !l.cfg.Machine {
+		l.followUpstream()
+	}
+	l.decide()
+	l.confirmStart()
+	l.updateOffer()
+	if l.cfg.Machine {
+		l.takeBoard()
+	} else {
+		l.mirrorReady()
+	}
+	actions := l.actions
+	l.actions = nil
+	return actions
+}
+
+func (l *Lane) send(to Side, m Message) {
+	k := &l.links[to]
+	if !k.connected {
+		return
+	}
+	next, err := k.Next(to.Other(), m)
+	if err != nil {
+		panic("hermes: the lane broke the handshake: " + err.Error())
+	}
+	k.Handshake = next
+	l.actions = append(l.actions, Action{To: to, Message: m})
+}
+
+// forward passes on a message that a hop does not act on.
+func (l *Lane) forward(to Side, m Message) {
+	switch m.Name {
+	case BoardForecast:
+		if k := l.links[to]; k.AtRest() && k.Board == nil { // the standard has it ignored during a transport
+			l.send(to, Uninspected(m))
+		}
+	case SendBoardInfo:
+		l.send(to, Uninspected(m))
+	default:
+		l.send(to, m)
+	}
+}
+
+func (l *Lane) checkAlive(from Side, m Message) {
+	pong, ping := Pong(m)
+	switch {
+	case ping:
+		l.send(from, pong)
+	case m.Int("Type") != 2:
+		if !l.cfg.Machine && l.links[from].Open() {
+			l.send(from.Other(), m)
+		}
+	case from == Downstream && l.out.barrier != "" && m.Get("Id") == l.out.barrier:
+		l.out.revoked, l.out.barrier = nil, ""
+	}
+}
+
+func (l *Lane) keepAlive(s Side) {
+	k := &l.links[s]
+	if !k.connected || l.now.Sub(k.pinged) < aliveEvery {
+		return
+	}
+	k.pinged = l.now
+	d := k.Description[s]
+	switch {
+	case k.unanswered >= maxUnanswered:
+		l.Disconnect(s, errors.New("the machine does not answer"))
+	case d == nil:
+		k.unanswered++
+	case k.Open() && d.Child("SupportedFeatures").Child("FeatureCheckAliveResponse").Name != "":
+		k.unanswered++
+		l.ping(s)
+	default:
+		l.send(s, New(CheckAlive))
+	}
+}
+
+func (l *Lane) ping(s Side) (id string) {
+	id = "assay-" + strconv.Itoa(l.next())
+	l.send(s, New(CheckAlive, "Type", "1", "Id", id))
+	return id
+}
+
+func (l *Lane) next() int {
+	l.counter++
+	return l.counter
+}

@@ -1,0 +1,239 @@
+package hermes
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+)
+
+// script drives a lane one event at a time. What it sends is written as "<Name" to upstream and ">Name" to downstream,
+// followed by FailedBoard, TransferState or Type.
+type script struct {
+	*Lane
+	t    *testing.T
+	sent []Action
+}
+
+func testConfig(machine bool) Config {
+	return Config{Rules: Rules{Hold: time.Minute}, Machine: machine, LaneID: 1, Resume: 2 * time.Minute}
+}
+
+var epoch = time.Unix(1e9, 0)
+
+func open(t *testing.T, cfg Config, now time.Time, saved *Board) *script {
+	s := &script{Lane: NewLane(cfg, now, saved), t: t}
+	s.Connected(Downstream)
+	s.Receive(Downstream, New(ServiceDescription))
+	s.Connected(Upstream)
+	s.Receive(Upstream, New(ServiceDescription))
+	s.sent = s.Actions()
+	return s
+}
+
+func (s *script) expect(want string) {
+	s.t.Helper()
+	var got []string
+	s.sent = s.Actions()
+	for _, a := range s.sent {
+		m := a.Message
+		if a.Close != nil {
+			m.Name = "close"
+		}
+		if text := m.Name + m.Get("FailedBoard") + m.Get("TransferState") + m.Get("Type"); text != CheckAlive {
+			got = append(got, string("<>"[a.To])+text)
+		}
+	}
+	if strings.Join(got, " ") != want {
+		s.t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+func (s *script) up(m Message, want string)   { s.t.Helper(); s.Receive(Upstream, m); s.expect(want) }
+func (s *script) down(m Message, want string) { s.t.Helper(); s.Receive(Downstream, m); s.expect(want) }
+
+func (s *script) after(d time.Duration, want string) {
+	s.t.Helper()
+	s.Tick(s.now.Add(d))
+	s.expect(want)
+}
+
+func (s *script) node(r Ruling, want string) {
+	s.t.Helper()
+	s.Answer(Answer{Ruling: r, ID: s.Inspection().ID, RunID: "run", Confirm: s.Inspection().Confirm})
+	s.expect(want)
+}
+
+func (s *script) waits(want Reason) {
+	s.t.Helper()
+	if got := s.Waiting(); got.Reason != want {
+		s.t.Fatalf("got %+v, want the reason %q", got, want)
+	}
+}
+
+var start = New(StartTransport, "BoardId", "a")
+
+func ready(q Quality) Message     { return New(MachineReady).WithQuality(q) }
+func stop(t Transfer) Message     { return EndTransport(StopTransport, start, t) }
+func finished(t Transfer) Message { return EndTransport(TransportFinished, start, t) }
+
+// offeredGood returns a hop whose board "a" is offered as good to a machine that is ready.
+func offeredGood(t *testing.T) *script {
+	s := open(t, testConfig(false), epoch, nil)
+	s.down(ready(Any), "<MachineReady0")
+	s.up(board("a"), "")
+	s.node(pass, ">BoardAvailable1")
+	return s
+}
+
+func TestOnlyAnAnswerAfterStartTransportMovesAGoodBoard(t *testing.T) {
+	for _, late := range []Ruling{fail, review, noAnswer} {
+		s := offeredGood(t)
+		before := s.Inspection()
+		s.down(start, "")
+		s.Answer(Answer{Ruling: pass, ID: before.ID, Confirm: before.Confirm})
+		s.expect("")
+		s.node(late, ">TransportFinished1")
+		s.node(fail, "")
+		s.down(stop(NotStarted), ">BoardAvailable2 <RevokeMachineReady")
+	}
+}
+
+func TestStartTransportThatCrossesARevocation(t *testing.T) {
+	for _, read := range []bool{false, true} {
+		s := offeredGood(t)
+		s.node(fail, ">RevokeBoardAvailable")
+		s.after(revokePause, ">CheckAlive1 >BoardAvailable2")
+		if read {
+			pong, _ := Pong(s.sent[0].Message)
+			s.down(pong, "")
+		} else {
+			s.down(New(CheckAlive, "Type", "2", "Id", "older"), "")
+			s.down(start, ">TransportFinished1")
+			s.down(stop(NotStarted), ">BoardAvailable2 <RevokeMachineReady")
+			s.down(ready(Any), "<MachineReady0")
+		}
+		s.down(start, "<StartTransport")
+	}
+}
+
+func TestHoldBeginsWhenTheVerdictIsLost(t *testing.T) {
+	s := offeredGood(t)
+	s.cfg.Reject = true
+	s.after(time.Hour, "")
+	s.node(noAnswer, ">RevokeBoardAvailable")
+	s.after(59*time.Second, "")
+	s.waits(WaitNoAnswer)
+	s.after(time.Second, ">CheckAlive1 >BoardAvailable2")
+	s.after(time.Second, "")
+}
+
+func TestAGoodOnlyMachineIsOfferedNoFailedBoard(t *testing.T) {
+	s := open(t, testConfig(false), epoch, nil)
+	s.down(ready(Good), "<MachineReady1")
+	s.up(board("a"), "")
+	s.node(fail, "")
+	s.after(time.Hour, "")
+	s.waits(WaitGoodOnly)
+	s.down(New(RevokeMachineReady), "<RevokeMachineReady")
+	s.down(ready(Failed), ">BoardAvailable2 <MachineReady2")
+	s.node(noAnswer, "")
+	s.node(pass, ">RevokeBoardAvailable")
+	s.waits(WaitFailedOnly)
+}
+
+func TestWhichBoardKeepsItsInspection(t *testing.T) {
+	revoke := func(s *script) { s.up(New(RevokeBoardAvailable), ">RevokeBoardAvailable") }
+	leave := func(s *script) { s.down(start, ""); s.node(pass, "<StartTransport") }
+	restart := func(d time.Duration) func(*script) {
+		return func(s *script) { *s = *open(s.t, s.cfg, s.now.Add(d), s.Board()) }
+	}
+	for name, c := range map[string]struct {
+		between func(*script)
+		again   Message
+		runID   string
+	}{
+		"revoked briefly":     {revoke, board("A"), "run"},
+		"restarted":           {restart(time.Second), board("a"), "run"},
+		"restarted next day":  {restart(24 * time.Hour), board("a"), ""},
+		"clock set back":      {restart(-time.Hour), board("a"), ""},
+		"flipped":             {revoke, board("a").With("FlippedBoard", "2"), ""},
+		"same serial":         {revoke, board("b").With("TopBarcode", "a"), ""},
+		"taken out":           {func(s *script) { revoke(s); s.after(time.Hour, "") }, board("a"), ""},
+		"restarted in motion": {func(s *script) { leave(s); restart(0)(s) }, board("a"), ""},
+		"second pass": {func(s *script) {
+			leave(s)
+			s.down(stop(Complete), "<StopTransport3")
+			s.up(finished(Complete), ">TransportFinished3")
+		}, board("a"), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := offeredGood(t)
+			c.between(s)
+			s.up(c.again, "")
+			s.after(time.Second, "")
+			if got := s.Inspection(); got.ID == 0 || got.RunID != c.runID {
+				t.Errorf("got %+v, want the run id %q", got, c.runID)
+			}
+		})
+	}
+}
+
+func TestHopPassesOtherMessagesOn(t *testing.T) {
+	s := open(t, testConfig(false), epoch, nil)
+	s.down(New("QueryBoardInfo"), "<QueryBoardInfo")
+	s.up(New(SendBoardInfo).WithQuality(Good), ">SendBoardInfo0")
+	s.up(New(BoardForecast).WithQuality(Good), ">BoardForecast0")
+	s.up(New(BoardForecast).WithQuality(Failed), ">BoardForecast2")
+	s.up(New(CheckAlive, "Type", "1", "Id", "7"), "<CheckAlive2")
+	if got := s.sent[0].Message.Get("Id"); got != "7" {
+		t.Errorf("the pong has the id %q, want 7", got)
+	}
+	s.down(start, ">Notification >close <close")
+}
+
+func TestASilentMachineIsDropped(t *testing.T) {
+	s := &script{Lane: NewLane(testConfig(true), epoch, nil), t: t}
+	s.Connected(Downstream)
+	s.down(Describe("m", 1), ">ServiceDescription")
+	for range maxUnanswered {
+		s.after(aliveEvery, ">CheckAlive1")
+	}
+	s.after(aliveEvery, ">close")
+}
+
+func TestMachineHoldsOneBoardOverARestart(t *testing.T) {
+	s := open(t, testConfig(true), epoch, nil)
+	s.up(board("a"), "<StartTransport")
+	s.up(finished(Complete), "")
+	s.Moved(Complete)
+	s.expect("<StopTransport3")
+	s.node(pass, ">BoardAvailable1")
+	s = open(t, s.cfg, epoch, s.Board())
+	s.up(board("b"), "")
+	s.up(New("Vendor"), "")
+	s.down(ready(Any), "")
+	s.node(fail, ">BoardAvailable2")
+	s.down(start, "")
+	s.Moved(Complete)
+	s.expect(">TransportFinished3")
+	s.down(stop(Complete), "<MachineReady0 <StartTransport")
+}
+
+func TestMachineWaitsAfterABrokenIntake(t *testing.T) {
+	s := open(t, testConfig(true), epoch, nil)
+	s.up(board("a"), "<StartTransport")
+	if s.Remove() {
+		t.Error("a moving board was removed")
+	}
+	s.Disconnect(Upstream, io.EOF)
+	if s.Motion() != Still {
+		t.Error("the conveyor keeps running")
+	}
+	open(t, s.cfg, epoch, s.Board()).up(board("a"), "<MachineReady0 <StartTransport")
+	s = open(t, s.cfg, epoch, s.Board())
+	s.up(board("b"), "")
+	s.waits(WaitTransport)
+	s.Remove()
+	s.expect("<MachineReady0 <StartTransport")
+}

@@ -1,0 +1,161 @@
+package hermes
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Reason is the code for why a board waits. The values are part of the API.
+type Reason string
+
+// The reasons.
+const (
+	WaitNoImage    Reason = "NO_IMAGE"    // an image or its verdict has not arrived
+	WaitReview     Reason = "REVIEW"      // an operator has to decide
+	WaitInterlock  Reason = "INTERLOCK"   // the interlock refuses a board that is not FAIL
+	WaitNoAnswer   Reason = "NO_ANSWER"   // the node does not answer, or refuses the call
+	WaitWrongSide  Reason = "WRONG_SIDE"  // the other side of the board is up
+	WaitGoodOnly   Reason = "GOOD_ONLY"   // the board failed, and downstream takes good ones only
+	WaitFailedOnly Reason = "FAILED_ONLY" // the reverse
+	WaitTransport  Reason = "TRANSPORT"   // a transport broke off, and the board's position is unknown
+)
+
+// Ruling is what is known of a board. With Unknown quality the board waits.
+type Ruling struct {
+	Quality Quality // Good only if the interlock lets the board pass
+	Reason  Reason  // why it is Unknown
+	Detail  string  // for a person
+	Units   []inspection.UnitResult
+}
+
+// whollyFailed reports whether nothing of the board is called good. Such a ruling needs no node to uphold it.
+func (r Ruling) whollyFailed() bool {
+	return r.Quality == Failed && !slices.ContainsFunc(r.Units, func(u inspection.UnitResult) bool { return u.Good })
+}
+
+// Rules turn the node's ruling into an offer.
+type Rules struct {
+	Hold   time.Duration // how long an undecided board waits before Reject applies
+	Reject bool          // after Hold, offer the board as failed; false: it keeps waiting
+	SideUp int           // the FlippedBoard that the cameras need: 1 top, 2 bottom; 0: either
+	// MissingClass and SkipClass are the defect classes that mark a board of a panel as missing or to be skipped.
+	MissingClass, SkipClass string
+}
+
+// Decide returns how to offer a board that has been undecided for so long. It never improves on the node's ruling, nor
+// on upstream's.
+func (r Rules) Decide(board Message, node Ruling, undecided time.Duration) Ruling {
+	if side := board.Int("FlippedBoard"); r.SideUp != 0 && side > 0 && side != r.SideUp {
+		node = Ruling{Reason: WaitWrongSide, Detail: "the wrong side of the board is up: take it out and feed it again"}
+	}
+	expired := undecided >= r.Hold
+	switch {
+	case board.Quality() == Failed && (node.Reason != WaitNoImage || expired):
+		// It waits for its image all the same: a late image would be taken for the next board's.
+		return Ruling{Quality: Failed, Detail: "the upstream machine marked it as failed", Units: withoutUpgrades(board, node.Units)}
+	case node.Quality == Unknown && expired && r.Reject:
+		return Ruling{Quality: Failed, Detail: fmt.Sprintf("undecided for %v: %s", r.Hold, node.Detail), Units: node.Units}
+	}
+	return node
+}
+
+// The values of St, the state of one board of a panel.
+const (
+	stUnknown = iota
+	stGood
+	stFailed
+	stMissing
+	stSkipped
+)
+
+// withoutUpgrades keeps a unit of a panel that failed upstream good only if upstream calls that unit good too.
+func withoutUpgrades(board Message, units []inspection.UnitResult) []inspection.UnitResult {
+	units = slices.Clone(units)
+	for i, u := range units {
+		units[i].Good = u.Good && slices.ContainsFunc(board.Child("SubBoards").Children, func(sb Message) bool {
+			return sb.Int("Pos") == Position(u.Unit) && sb.Int("St") == stGood
+		})
+	}
+	return units
+}
+
+// Position returns the Pos in SubBoards of a recipe's unit, or 0 if its name is not a number from 1 to 65535.
+func Position(unit string) int {
+	n, err := strconv.ParseUint(unit, 10, 16)
+	if err != nil {
+		return 0
+	}
+	return int(n)
+}
+
+// Offer returns upstream's BoardAvailable with FailedBoard and SubBoards set by a decided ruling. All else is kept.
+func (r Rules) Offer(board Message, ruling Ruling) Message {
+	subs := slices.Clone(board.Child("SubBoards").Children)
+	states := map[int]int{}
+	for _, u := range ruling.Units {
+		pos := Position(u.Unit)
+		if pos == 0 {
+			continue
+		}
+		states[pos] = max(states[pos], r.state(u))
+		if !slices.ContainsFunc(subs, func(sb Message) bool { return sb.Name == "SB" && sb.Int("Pos") == pos }) {
+			subs = append(subs, New("SB", "Pos", strconv.Itoa(pos)))
+		}
+	}
+	for i, sb := range subs {
+		state, named := states[sb.Int("Pos")]
+		switch {
+		case sb.Name != "SB" || sb.Int("St") > stGood: // what upstream has sorted out stays so
+		case named:
+			subs[i] = sb.With("St", strconv.Itoa(state))
+		case ruling.Quality != Good: // the defect may be on any of them
+			subs[i] = sb.With("St", strconv.Itoa(stFailed))
+		}
+	}
+	offer := withSubBoards(board.WithQuality(ruling.Quality), subs)
+	if len(subs) > 0 && len(offer.Encode(time.Time{})) > MaxMessage {
+		return withSubBoards(board.WithQuality(Failed), nil) // without the list, its failed boards would look good
+	}
+	return offer
+}
+
+func (r Rules) state(u inspection.UnitResult) int {
+	switch {
+	case u.Good:
+		return stGood
+	case slices.Contains(u.Classes, r.MissingClass):
+		return stMissing
+	case slices.Contains(u.Classes, r.SkipClass):
+		return stSkipped
+	}
+	return stFailed
+}
+
+func withSubBoards(m Message, subs []Message) Message {
+	list := m.Child("SubBoards")
+	list.Name, list.Children = "SubBoards", subs
+	m.Children = slices.DeleteFunc(slices.Clone(m.Children), func(c Message) bool { return c.Name == list.Name })
+	if len(subs) > 0 {
+		m.Children = slices.Insert(m.Children, 0, list)
+	}
+	return m
+}
+
+// Uninspected changes "good" to "unknown" in a BoardForecast or SendBoardInfo. Upstream does not know the inspection's
+// verdict, and would otherwise clear a failed board that someone puts back on the line.
+func Uninspected(m Message) Message {
+	if m.Quality() == Good {
+		m = m.WithQuality(Unknown)
+	}
+	subs := slices.Clone(m.Child("SubBoards").Children)
+	for i, sb := range subs {
+		if sb.Int("St") == stGood {
+			subs[i] = sb.With("St", strconv.Itoa(stUnknown))
+		}
+	}
+	return withSubBoards(m, subs)
+}

@@ -1,0 +1,217 @@
+package hermes
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// MaxMessage is the standard's limit for one message, in bytes.
+const MaxMessage = 65536
+
+const maxDepth = 32
+
+// ErrProtocol is a neighbour's violation of the standard. The connection must be closed.
+var ErrProtocol = errors.New("protocol error")
+
+var (
+	endTag     = regexp.MustCompile(`</Hermes\s*>`)
+	controlRef = regexp.MustCompile(`&#(x0*1?[0-9a-fA-F]|0*([12]?[0-9]|3[01]));`)
+)
+
+// Reader reads messages from a stream, however they are split into packets.
+type Reader struct{ scanner *bufio.Scanner }
+
+// NewReader returns a Reader of r.
+func NewReader(r io.Reader) *Reader {
+	s := bufio.NewScanner(r)
+	s.Buffer(nil, MaxMessage)
+	s.Split(func(data []byte, _ bool) (int, []byte, error) {
+		start := len(data) - len(bytes.TrimLeft(data, " \t\r\n\x00"))
+		if at := endTag.FindIndex(data); at != nil {
+			return at[1], data[start:at[1]], nil
+		}
+		return start, nil, nil
+	})
+	return &Reader{s}
+}
+
+// Read returns the next message. The error is ErrProtocol, io.EOF, or that of the stream.
+func (r *Reader) Read() (Message, error) {
+	switch {
+	case r.scanner.Scan():
+		return Parse(r.scanner.Bytes())
+	case errors.Is(r.scanner.Err(), bufio.ErrTooLong):
+		return Message{}, fmt.Errorf("%w: a message is longer than %d bytes", ErrProtocol, MaxMessage)
+	}
+	return Message{}, cmp.Or(r.scanner.Err(), io.EOF)
+}
+
+// Parse reads one <Hermes> element, or returns ErrProtocol.
+func Parse(data []byte) (Message, error) {
+	d := xml.NewDecoder(bytes.NewReader(shield(data)))
+	// Some .NET senders declare utf-16 and send UTF-8.
+	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	for {
+		token, err := d.RawToken()
+		if err != nil {
+			return Message{}, fmt.Errorf("%w: %w", ErrProtocol, err)
+		}
+		start, ok := token.(xml.StartElement)
+		if !ok {
+			continue
+		}
+		root, err := readElement(d, start, 0)
+		if err != nil {
+			return Message{}, fmt.Errorf("%w: %w", ErrProtocol, err)
+		}
+		if root.Name != "Hermes" || len(root.Children) != 1 {
+			return Message{}, fmt.Errorf("%w: want one message inside <Hermes>", ErrProtocol)
+		}
+		m := root.Children[0]
+		m.Envelope = root.Attrs
+		return m, nil
+	}
+}
+
+// readElement uses raw tokens, because encoding/xml would otherwise replace namespace prefixes.
+func readElement(d *xml.Decoder, start xml.StartElement, depth int) (Message, error) {
+	m := Message{Name: qualified(start.Name)}
+	if depth > maxDepth {
+		return m, fmt.Errorf("elements are nested more than %d deep", maxDepth)
+	}
+	for _, a := range start.Attr {
+		name := qualified(a.Name)
+		if m.index(name) >= 0 { // the next machine might read the other FailedBoard
+			return m, fmt.Errorf("%s has the attribute %s twice", m.Name, name)
+		}
+		m.Attrs = append(m.Attrs, Attr{name, unshield(a.Value)})
+	}
+	for {
+		token, err := d.RawToken()
+		if err != nil {
+			return m, err
+		}
+		switch t := token.(type) {
+		case xml.StartElement:
+			child, err := readElement(d, t, depth+1)
+			if err != nil {
+				return m, err
+			}
+			m.Children = append(m.Children, child)
+		case xml.CharData:
+			m.Text += unshield(string(t))
+		case xml.EndElement:
+			if t.Name != start.Name {
+				return m, fmt.Errorf("<%s> is closed by </%s>", m.Name, qualified(t.Name))
+			}
+			if strings.TrimSpace(m.Text) == "" { // indentation
+				m.Text = ""
+			}
+			return m, nil
+		}
+	}
+}
+
+func qualified(n xml.Name) string {
+	if n.Space == "" {
+		return n.Local
+	}
+	return n.Space + ":" + n.Local
+}
+
+// shielded is the first of 256 private-use characters that stand for bytes while a message is parsed.
+const shielded = 0x10FE00
+
+// shield hides what XML 1.0 forbids, but must not stop a line: the control characters of GS1 and ISO 15434 barcodes,
+// and text in a legacy code page.
+func shield(data []byte) []byte {
+	data = controlRef.ReplaceAllFunc(data, func(ref []byte) []byte {
+		digits, base := string(ref[2:len(ref)-1]), 10
+		if digits[0] == 'x' {
+			digits, base = digits[1:], 16
+		}
+		n, _ := strconv.ParseUint(digits, base, 8) // the pattern matches 0 to 31 only
+		return utf8.AppendRune(nil, shielded+rune(n))
+	})
+	out := make([]byte, 0, len(data))
+	for len(data) > 0 {
+		r, size := utf8.DecodeRune(data)
+		if r == utf8.RuneError && size == 1 || r < ' ' && !strings.ContainsRune("\t\r\n", r) {
+			r = shielded + rune(data[0])
+		}
+		out, data = utf8.AppendRune(out, r), data[size:]
+	}
+	return out
+}
+
+func unshield(s string) string {
+	out := make([]byte, 0, len(s))
+	for _, r := range s {
+		if r&^0xFF == shielded {
+			out = append(out, byte(r))
+		} else {
+			out = utf8.AppendRune(out, r)
+		}
+	}
+	return string(out)
+}
+
+// Encode returns a message in its envelope, with now as its Timestamp.
+func (m Message) Encode(now time.Time) []byte {
+	root := Message{Name: "Hermes", Attrs: m.Envelope, Children: []Message{m}}
+	return root.With("Timestamp", now.Format("2006-01-02T15:04:05.000")).appendXML(nil)
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (m Message) MarshalText() ([]byte, error) { return shield(m.Encode(time.Time{})), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (m *Message) UnmarshalText(text []byte) (err error) {
+	*m, err = Parse(text)
+	return err
+}
+
+// String returns the XML without an envelope.
+func (m Message) String() string { return string(m.appendXML(nil)) }
+
+func (m Message) appendXML(b []byte) []byte {
+	b = append(b, "<"+m.Name...)
+	for _, a := range m.Attrs {
+		b = append(appendEscaped(append(b, " "+a.Name+`="`...), a.Value), '"')
+	}
+	if m.Text == "" && len(m.Children) == 0 {
+		return append(b, "/>"...)
+	}
+	b = appendEscaped(append(b, '>'), m.Text)
+	for _, c := range m.Children {
+		b = c.appendXML(b)
+	}
+	return append(b, "</"+m.Name+">"...)
+}
+
+var entities = [256]string{'<': "&lt;", '>': "&gt;", '&': "&amp;", '"': "&quot;"}
+
+// appendEscaped keeps the bytes that xml.EscapeText would replace with U+FFFD, see shield.
+func appendEscaped(b []byte, s string) []byte {
+	for _, c := range []byte(s) {
+		switch {
+		case entities[c] != "":
+			b = append(b, entities[c]...)
+		case c < ' ':
+			b = fmt.Appendf(b, "&#%d;", c)
+		default:
+			b = append(b, c)
+		}
+	}
+	return b
+}

@@ -1,0 +1,70 @@
+package inspection
+
+import "testing"
+
+func TestUnitsMayPass(t *testing.T) {
+	r := boardRecipe()
+	r.Views, r.ViewUnits = []string{"top", "third"}, map[string]string{"third": "3"}
+	r.Regions = []Region{
+		{View: "top", Unit: "1", Polygon: square(0, 0, 200, 200)},
+		{View: "top", Unit: "2", Polygon: square(200, 0, 400, 200)},
+		{View: "top", Name: "rail", Polygon: square(0, 300, 400, 400)},
+	}
+	inFirst := seen(at("short", 0.9))
+	truncated := inFirst
+	truncated.Unlisted = 0.8
+	for name, c := range map[string]struct {
+		top, third Observation
+		ds         []Disposition // on top
+		change     func(*Part, []Result)
+		good       string
+	}{
+		"no defect":        {top: seen(), third: seen(), good: "123"},
+		"in a region":      {top: inFirst, third: seen(), good: "23"},
+		"in a view":        {top: seen(), third: inFirst, good: "12"},
+		"across two":       {top: seen(at("short", 0.9, 150, 10, 210, 20)), third: seen(), good: "3"},
+		"on the rail":      {top: seen(at("short", 0.9, 10, 310, 20, 320)), third: seen()},
+		"view missing":     {top: seen(), good: "12"},
+		"list truncated":   {top: truncated, third: seen()},
+		"confirmed":        {top: inFirst, third: seen(), ds: []Disposition{{Kind: RealDefect, DefectID: 1}}, good: "23"},
+		"false call":       {top: inFirst, third: inFirst, ds: []Disposition{{Kind: FalseCall, DefectID: 1}}, good: "12"},
+		"judged bad":       {top: inFirst, third: seen(), ds: []Disposition{{Kind: JudgedBad}}},
+		"in doubt":         {top: inFirst, third: seen(), change: func(p *Part, _ []Result) { p.InDoubt = "x" }},
+		"restored":         {top: inFirst, third: seen(), change: func(p *Part, _ []Result) { p.Restored = true }},
+		"a frame unread":   {top: inFirst, third: seen(), change: func(p *Part, _ []Result) { p.Add(PartSpec{}, "top", Fail) }},
+		"another revision": {top: inFirst, third: seen(), change: func(_ *Part, f []Result) { f[0].Judgements[0].Recipe.Digest = "x" }},
+	} {
+		var p Part
+		var frames []Result
+		for i, o := range []Observation{c.top, c.third} {
+			if o.View = r.Views[i]; !o.Completed {
+				continue
+			}
+			ruling := r.Judge(o)
+			f := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{{Role: RolePrimary, Recipe: r.Ref()}}}
+			j := &f.Judgements[0]
+			j.Verdict, j.Source, j.Reason, j.Defects = ruling.Verdict, ruling.Source, ruling.Reason, ruling.Defects
+			if i == 0 {
+				f.Dispositions = c.ds
+			}
+			f.Effective = Effective(f.Judgements, nil, f.Dispositions)
+			p.Add(r.PartSpec(), o.View, f.Effective.Verdict)
+			frames = append(frames, f)
+		}
+		if c.change != nil {
+			c.change(&p, frames)
+		}
+		good := ""
+		for _, u := range r.UnitsMayPass(&p, InterlockTerms{}, frames) {
+			if u.Good {
+				good += u.Unit
+			}
+			if len(c.good) == 2 && len(frames) == 2 && u.Good != (len(u.Classes) == 0) {
+				t.Errorf("%s: got %+v, want a class on the bad unit only", name, u)
+			}
+		}
+		if good != c.good {
+			t.Errorf("%s: the good units are %q, want %q", name, good, c.good)
+		}
+	}
+}
