@@ -116,6 +116,12 @@ var importRules = []importRule{
 		external: []string{"github.com/jackc/pgx/v5"},
 	},
 	{
+		// Trouble at stations, disks and consumers (ADR 0050). It reads the record, and notifies nobody.
+		path:     "alarm",
+		internal: []string{"inspection", "store"},
+		external: []string{"github.com/google/uuid"},
+	},
+	{
 		// Who may call, and what for. It sees no call.
 		path:     "access",
 		internal: []string{"inspection"},
@@ -213,7 +219,7 @@ var importRules = []importRule{
 	{
 		path: "node",
 		internal: []string{
-			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging",
+			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging", "alarm",
 			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach", "learn",
 			"cluster/routing", "arming", "plc",
 		},

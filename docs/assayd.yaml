@@ -149,6 +149,57 @@ retention:
   # nodes applies. 0: for ever.
   days: 0
 
+# Stations at which a PLC or assay hermes announces each part.
+arming:
+  # Armed stations, each as LINE/STATION, besides those under plc. There a frame without a run id belongs to the
+  # armed request, and is UNDETERMINED without one. List them on every node of a cluster.
+  stations: []
+  # How long a request waits for its images after it is armed. The next request is UNDETERMINED too if it comes
+  # within this time after a missing or extra image.
+  timeout: 5s
+  # How long no image must arrive after a fault, before the next request is armed. Give more than the time from
+  # armed to the image's arrival.
+  settle: 1s
+
+# Modbus TCP and text interfaces for PLCs.
+plc:
+  # Addresses or networks of the PLCs: [10.0.0.20, 10.0.1.0/28]. Required, because these protocols have no
+  # login.
+  allow: []
+  # The Modbus TCP server.
+  modbus:
+    # host:port, usually with port 502. Empty: off.
+    listen: ""
+    # One unit id per station: [{unit: 1, line: line-1, station: station-1}].
+    stations: []
+  # Lines of text over TCP.
+  text:
+    # One port per station: [{listen: "10.0.0.5:7080", line: line-1, station: station-1}]. Empty: off.
+    stations: []
+    # First answer to TRIG: trigger the camera now.
+    armed: "ARMED {serial}"
+    # Second answer to TRIG. Further placeholders: {code} (the verdict's number), {ok} (OK or NG), {defects}.
+    result: "RESULT {serial} {verdict}"
+    # Answer to ASK if the part may pass.
+    ok: "OK {serial}"
+    # Answer to ASK if it may not.
+    ng: "NG {serial} {reason}"
+    # Answer to an invalid command.
+    error: "ERROR {reason}"
+    # Appended to each answer.
+    line_end: "\r\n"
+
+# Alarms about stations, disks and consumers.
+alarms:
+  # The alarms to raise, the same on every node: [{kind: consecutive_defects, count: 5}, {kind: no_frames, line:
+  # line-1, for: 2m}]. Kinds, with their default limits: consecutive_defects (count 3), repeated_location (count
+  # 3, of 10, radius_px 20), late_answers (count 5, of 100), no_frames (for 5m), frozen_camera (count 3),
+  # disk_space (days 7), consumer_failing (for 5m). line and station narrow a rule, and disabled: true exempts
+  # them. Empty: none.
+  rules: []
+  # How long the trouble must be over before its alarm is cleared. 0: no delay.
+  clear_after: 30s
+
 # How frames are grouped into parts.
 parts:
   # What your code readers send for a code that they could not read, besides the usual texts such as NoRead,

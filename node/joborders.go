@@ -49,6 +49,16 @@ func (j *jobOrders) Order(line, name string) inspection.JobOrder {
 	return inspection.JobOrder{}
 }
 
+// current returns the latest job order of each station.
+func (j *jobOrders) current() (orders []inspection.JobOrder) {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	for _, history := range j.history {
+		orders = append(orders, history[0])
+	}
+	return orders
+}
+
 // OrderAt implements server.JobOrders.
 func (j *jobOrders) OrderAt(line, name string, c inspection.Capture) (inspection.JobOrder, string) {
 	j.mu.RLock()

@@ -50,7 +50,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	if notKept != "" {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("no images are kept: %s free, images.min_free is %v: %s", humanize.IBytes(s.Storage.Free), n.cfg.Images.MinFree, notKept))
 	}
-	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings())
+	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings(), n.alarms.Warnings())
 	s.Warnings = append(s.Warnings, n.outbox.Warnings(ctx)...)
 	s.Warnings = append(s.Warnings, n.accessWarnings()...)
 	if n.members != nil {

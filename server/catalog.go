@@ -117,6 +117,7 @@ func (g *nodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Node: s.cfg.Node, Version: st.Version, Uptime: durationpb.New(time.Since(s.started)), Ready: st.Ready, Reasons: st.Reasons,
 		Warnings: st.Warnings, Frames: st.Frames, DeadlineMisses: st.DeadlineMisses, Libraries: st.Libraries,
 		Streams: uint32(max(s.streams.Load(), 0)), InFlight: uint32(max(s.inFlight.Load(), 0)),
+		Alarms: s.activeAlarms(ctx, "", ""),
 		Storage: &assayv1.Storage{
 			Directory: st.Storage.Directory, FreeBytes: st.Storage.Free, UsedBytes: st.Storage.Used, ImageBudgetBytes: st.Storage.ImageBudget,
 			ImageBytes: st.Storage.ImageBytes, Images: st.Storage.Images, Results: st.Storage.Results, DaysLeft: st.Storage.DaysLeft, Full: st.Storage.Full,

@@ -217,6 +217,7 @@ type Deps struct {
 	Results      Results
 	Parts        Parts
 	Deliveries   Deliveries
+	Alarms       Alarms
 	Releases     Releases // nil: no part is ever held
 	JobOrders    JobOrders
 	Images       Images
@@ -243,7 +244,7 @@ func (d *Deps) complete() error {
 		{"Desk", d.Desk == nil}, {"Catalog", d.Catalog == nil}, {"Versions", d.Versions == nil},
 		{"Results", d.Results == nil}, {"Parts", d.Parts == nil}, {"Deliveries", d.Deliveries == nil},
 		{"JobOrders", d.JobOrders == nil}, {"Images", d.Images == nil}, {"Status", d.Status == nil},
-		{"Cluster", d.Cluster == nil},
+		{"Cluster", d.Cluster == nil}, {"Alarms", d.Alarms == nil},
 		{"Access", d.Access == nil},
 	} {
 		if dep.missing {

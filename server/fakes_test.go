@@ -388,7 +388,7 @@ func open(t *testing.T, tweak func(*server.Config)) *testServer {
 
 // idle is what a server needs to start, with nothing to do.
 func idle() server.Deps {
-	return server.Deps{Desk: &desk{}, Catalog: &catalog{}, Versions: &versions{}, Results: &results{}, Parts: &parts{}, Deliveries: deliveries{}, JobOrders: &orders{}, Images: pictures{}, Status: &nodeStatus{}, Cluster: &members{}, Access: keyless{}}
+	return server.Deps{Desk: &desk{}, Catalog: &catalog{}, Versions: &versions{}, Results: &results{}, Parts: &parts{}, Deliveries: deliveries{}, Alarms: alarms{}, JobOrders: &orders{}, Images: pictures{}, Status: &nodeStatus{}, Cluster: &members{}, Access: keyless{}}
 }
 
 // openWith is open with other dependencies than the fakes, if replace is not nil.
@@ -405,7 +405,7 @@ func openWith(t *testing.T, tweak func(*server.Config), replace func(*server.Dep
 		tweak(&cfg)
 	}
 	deps := server.Deps{
-		Desk: d.desk, Catalog: d.catalog, Versions: d.versions, Results: d.results, Parts: &d.parts, Deliveries: deliveries{}, JobOrders: d.orders, Images: d.images, Status: d.status, Peer: &d.peer, Cluster: d.members, Access: keyless{}, Registerer: d.reg, Gatherer: d.reg,
+		Desk: d.desk, Catalog: d.catalog, Versions: d.versions, Results: d.results, Parts: &d.parts, Deliveries: deliveries{}, Alarms: alarms{}, JobOrders: d.orders, Images: d.images, Status: d.status, Peer: &d.peer, Cluster: d.members, Access: keyless{}, Registerer: d.reg, Gatherer: d.reg,
 		Log: slog.New(slog.NewTextHandler(d.log, nil)),
 	}
 	peers, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, slog.New(slog.DiscardHandler))

@@ -37,6 +37,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) { s.writeMessage(w, r, s.members(r.Context())) })
 	s.routeSessions(mux)
 	s.routeParts(mux)
+	s.routeAlarms(mux)
 	s.routeJobs(mux)
 	s.routeRecipes(mux)
 	s.routeViews(mux)

@@ -27,6 +27,9 @@ var rules = ruleTable{
 		"POST /v1/login", "POST /v1/logout",
 	},
 	{access.Inspect, ofLine}: {"/assay.v1.InspectionService/Inspect"},
+	{access.Observe, ofLine}: {
+		"/assay.v1.AlarmService/ListAlarms", "/assay.v1.AlarmService/ListAlarmEvents", "GET /v1/alarms", "GET /v1/alarms/events",
+	},
 	{access.Observe, shared}: {
 		"/grpc.health.v1.Health/List",
 		"/assay.v1.NodeService/GetStatus", "/assay.v1.ClusterService/ListMembers",

@@ -165,6 +165,7 @@ func (s *Server) register() {
 	assayv1.RegisterStationServiceServer(s.grpc, &stationService{srv: s})
 	assayv1.RegisterModelServiceServer(s.grpc, &modelService{srv: s})
 	assayv1.RegisterRecipeServiceServer(s.grpc, &recipeService{srv: s})
+	assayv1.RegisterAlarmServiceServer(s.grpc, &alarmService{srv: s})
 	assayv1.RegisterNodeServiceServer(s.grpc, &nodeService{srv: s})
 	if s.deps.Products != nil {
 		assayv1.RegisterProductServiceServer(s.grpc, &productService{srv: s})

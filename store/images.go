@@ -109,6 +109,7 @@ type Images struct {
 	clock     ageClock      // guarded by retaining
 	space     spaceState
 	growth    growth
+	rates     struct{ images, database growth } // for Outlook
 
 	clockInDoubt  atomic.Bool
 	partitionAges atomic.Pointer[partitionAges] // nil until retention has run

@@ -117,6 +117,8 @@ func (im *Images) Stats(ctx context.Context) (Stats, error) {
 // sample adds a growth sample. It counts all bytes written, including those evicted since.
 func (im *Images) sample(now time.Time) {
 	im.growth.add(now, im.keptBytes.Load()+im.store.databaseBytes())
+	im.rates.images.add(time.Now(), im.keptBytes.Load()) // monotonic: a clock step must not change an alarm
+	im.rates.database.add(time.Now(), im.store.databaseBytes())
 }
 
 const (

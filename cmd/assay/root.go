@@ -61,7 +61,7 @@ func (a *app) addCommands(root *cobra.Command) {
 			root.AddCommand(c)
 		}
 	}
-	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand())
+	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand(), a.alarmsCommand())
 	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
 		a.deliveriesCommand(), cameras.Command(&a.App), a.hermesCommand())
 	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.templateCommand(), a.evalCommand())

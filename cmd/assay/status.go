@@ -17,7 +17,7 @@ func (a *app) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the node's readiness, storage and frame counts",
-		Long: "Show the node's readiness, warnings, storage and frame counts.\n\n" +
+		Long: "Show the node's readiness, alarms, warnings, storage and frame counts.\n\n" +
 			"Exit status: 0 ready, 1 an error, 2 wrong usage, 3 not ready.",
 		Example: "  assay status\n  assay --addr 10.0.0.5:7070 status --json",
 		Args:    cli.Args(0, 0, "none"),
@@ -79,6 +79,9 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 	}
 	for _, reason := range s.GetReasons() {
 		fmt.Fprintln(a.Out, "NOT READY:", reason)
+	}
+	for _, alarm := range s.GetAlarms() {
+		fmt.Fprintf(a.Out, "ALARM since %s: %s\n", timeOf(alarm.GetRaisedAt()), describeAlarm(alarm))
 	}
 	for _, warning := range s.GetWarnings() {
 		fmt.Fprintln(a.Out, "WARNING:", warning)

@@ -1,0 +1,96 @@
+package alarm
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// checkLines evaluates everything that the nodes of a cluster have in common.
+func (m *Monitor) checkLines(ctx context.Context, e *evaluator, elapsed time.Duration) error {
+	if slices.ContainsFunc(e.rules, Rule.ofStation) {
+		caughtUp, err := m.readActivity(ctx, e)
+		if err == nil && caughtUp && m.src.Recording() { // otherwise frames may have come
+			err = m.checkSilence(ctx, e, elapsed)
+		}
+		if err != nil {
+			return err
+		}
+	} else {
+		e.state.Started = false // a rule that is added later must not replay what was recorded until then
+		clear(e.state.Stations)
+	}
+	return m.checkConsumers(ctx, e, elapsed)
+}
+
+// readActivity passes new results to their stations. It stops in time for the next checkpoint.
+func (m *Monitor) readActivity(ctx context.Context, e *evaluator) (caughtUp bool, err error) {
+	s := &e.state
+	if !s.Started {
+		if s.Cursor, err = m.store.LastRevision(ctx); err != nil {
+			return false, err
+		}
+		s.Started, s.Start = true, int64(s.Cursor)
+	}
+	for began := time.Now(); !caughtUp && time.Since(began) < time.Second; {
+		a, err := m.store.ActivityAfter(ctx, s.Cursor)
+		if err != nil {
+			return false, err
+		}
+		for _, r := range a.Results {
+			if r.Number > s.Start {
+				s.station(r.Frame.Key.Line, r.Frame.Key.Station).observeResult(&e.ledger, r)
+			}
+		}
+		for _, p := range a.Parts {
+			if p.Number > s.Start {
+				s.station(p.Line, p.Station).observePart(&e.ledger, p)
+			}
+		}
+		s.Cursor, caughtUp = a.Next, !a.More
+	}
+	return caughtUp, nil
+}
+
+func (m *Monitor) checkSilence(ctx context.Context, e *evaluator, elapsed time.Duration) error {
+	for _, o := range m.src.Orders() {
+		s := e.state.station(o.Line, o.Station)
+		r, ok := e.rules.find(s.key(inspection.AlarmNoFrames, ""))
+		if !ok {
+			s.Silent, s.Checked = 0, false
+			continue
+		}
+		if err := s.checkSilence(&e.ledger, r, o, elapsed, func() (bool, error) { return m.store.LotIsComplete(ctx, o) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Monitor) checkConsumers(ctx context.Context, e *evaluator, elapsed time.Duration) error {
+	key := inspection.AlarmKey{Kind: inspection.AlarmConsumerFailing}
+	r, ok := e.rules.find(key)
+	if !ok {
+		clear(e.state.Failing)
+		return nil
+	}
+	names, err := m.src.Failing(ctx)
+	if err != nil {
+		return err
+	}
+	healthy := func(name string) bool { return !slices.Contains(names, name) }
+	maps.DeleteFunc(e.state.Failing, func(name string, _ time.Duration) bool { return healthy(name) })
+	e.resolveIf(key, healthy)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		// A failure during the off-delay continues the alarm.
+		if key.Subject = name; e.state.Failing[name] >= r.For || e.index(key) >= 0 {
+			e.trigger(key, "consumer %s has been failing for %v; its messages wait: see 'assay deliveries' for the error", name, r.For)
+		} else {
+			e.state.Failing[name] += elapsed
+		}
+	}
+	return nil
+}

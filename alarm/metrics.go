@@ -1,0 +1,37 @@
+package alarm
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var (
+	activeDesc  = prometheus.NewDesc("assay_alarms_active", "Active alarms of all nodes.", []string{"kind", "line", "station"}, nil)
+	delayedDesc = prometheus.NewDesc("assay_alarms_delayed", "1 while alarms cannot be evaluated or recorded.", nil, nil)
+)
+
+type collector struct{ m *Monitor }
+
+func (collector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- activeDesc
+	ch <- delayedDesc
+}
+
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	v, counts := c.m.view.Load(), map[[3]string]float64{}
+	for _, kind := range inspection.AlarmKinds() { // so that a sum by kind is 0, not absent
+		counts[[3]string{string(kind)}] = 0
+	}
+	for _, a := range v.active {
+		counts[[3]string{string(a.Kind), a.Line, a.Station}]++
+	}
+	for labels, n := range counts {
+		ch <- prometheus.MustNewConstMetric(activeDesc, prometheus.GaugeValue, n, labels[:]...)
+	}
+	delayed := 0.0
+	if v.failing {
+		delayed = 1
+	}
+	ch <- prometheus.MustNewConstMetric(delayedDesc, prometheus.GaugeValue, delayed)
+}

@@ -1,0 +1,135 @@
+package alarm
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// maxWindow bounds Rule.Count and Rule.Of, and with them the size of a checkpoint.
+const maxWindow = 200
+
+// Rule turns on one kind of alarm. A zero limit takes its value from defaults.
+type Rule struct {
+	Kind          inspection.AlarmKind
+	Line, Station string // empty: all; the most specific rule of a kind applies
+	Disabled      bool   // exempts a line or station from a wider rule
+
+	Count  int           // parts or frames that raise the alarm
+	Of     int           // among so many of the latest
+	Radius float64       // pixels between the centres of two defects at the same place
+	For    time.Duration // how long the condition must last
+	Days   float64       // until the disk is full
+}
+
+// defaults has the limits that each kind uses.
+var defaults = map[inspection.AlarmKind]Rule{
+	inspection.AlarmConsecutiveDefects: {Count: 3},
+	inspection.AlarmRepeatedLocation:   {Count: 3, Of: 10, Radius: 20},
+	inspection.AlarmLateAnswers:        {Count: 5, Of: 100},
+	inspection.AlarmNoFrames:           {For: 5 * time.Minute},
+	inspection.AlarmFrozenCamera:       {Count: 3},
+	inspection.AlarmDiskSpace:          {Days: 7},
+	inspection.AlarmConsumerFailing:    {For: 5 * time.Minute},
+}
+
+func (r Rule) withDefaults() Rule {
+	d := defaults[r.Kind]
+	r.Line, r.Station = inspection.CleanName(r.Line), inspection.CleanName(r.Station)
+	r.Count, r.Of, r.Radius = cmp.Or(r.Count, d.Count), cmp.Or(r.Of, d.Of), cmp.Or(r.Radius, d.Radius)
+	r.For, r.Days = cmp.Or(r.For, d.For), cmp.Or(r.Days, d.Days)
+	return r
+}
+
+// ofStation reports whether the rule watches stations.
+func (r Rule) ofStation() bool {
+	return r.Kind != inspection.AlarmDiskSpace && r.Kind != inspection.AlarmConsumerFailing
+}
+
+func (r Rule) validate() error {
+	d, known := defaults[r.Kind]
+	if !known {
+		return fmt.Errorf("the kind is unknown: give one of %v", inspection.AlarmKinds())
+	}
+	for _, limit := range [...]struct {
+		name         string
+		value, usual float64
+	}{
+		{"count", float64(r.Count), float64(d.Count)}, {"of", float64(r.Of), float64(d.Of)},
+		{"radius_px", r.Radius, d.Radius}, {"for", r.For.Seconds(), d.For.Seconds()}, {"days", r.Days, d.Days},
+	} {
+		switch positive := limit.value > 0; { // NaN is not
+		case limit.usual == 0 && limit.value != 0:
+			return fmt.Errorf("%s does not apply to this kind: remove it", limit.name)
+		case limit.usual != 0 && !positive:
+			return fmt.Errorf("%s is %v: give more than 0", limit.name, limit.value)
+		}
+	}
+	switch {
+	case max(r.Count, r.Of) > maxWindow:
+		return fmt.Errorf("it counts %d: give at most %d", max(r.Count, r.Of), maxWindow)
+	case r.Of != 0 && r.Count > r.Of:
+		return fmt.Errorf("%d of %d can never be reached: lower count, or raise of", r.Count, r.Of)
+	case !r.ofStation() && r.Line+r.Station != "":
+		return errors.New("this kind concerns all stations: remove line and station")
+	case r.Station != "" && r.Line == "":
+		return errors.New("it names a station without its line: add line")
+	}
+	return nil
+}
+
+// Rules are the rules of a node. Their order does not matter.
+type Rules []Rule
+
+// Validate names the first rule that cannot work, with the remedy.
+func (rs Rules) Validate() error {
+	seen := map[inspection.AlarmKey]bool{}
+	for i, r := range rs.withDefaults() {
+		key, err := inspection.AlarmKey{Kind: r.Kind, Line: r.Line, Station: r.Station}, r.validate()
+		if err == nil && seen[key] {
+			err = errors.New("an earlier rule has the same kind, line and station: remove one")
+		}
+		if err != nil {
+			return fmt.Errorf("rule %d (%s): %w", i+1, r.Kind, err)
+		}
+		seen[key] = true
+	}
+	return nil
+}
+
+func (rs Rules) withDefaults() (complete Rules) {
+	for _, r := range rs {
+		complete = append(complete, r.withDefaults())
+	}
+	return complete
+}
+
+// find returns the rule for a condition, or false if it is not watched.
+func (rs Rules) find(k inspection.AlarmKey) (Rule, bool) {
+	for _, at := range [...][2]string{{k.Line, k.Station}, {k.Line, ""}, {}} {
+		for _, r := range rs {
+			if r.Kind == k.Kind && r.Line == at[0] && r.Station == at[1] {
+				return r, !r.Disabled
+			}
+		}
+	}
+	return Rule{}, false
+}
+
+// digest identifies the rules. It is empty if there are none.
+func (rs Rules) digest() string {
+	if len(rs) == 0 {
+		return ""
+	}
+	var texts []string
+	for _, r := range rs {
+		texts = append(texts, fmt.Sprintf("%#v", r))
+	}
+	slices.Sort(texts)
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, texts)))
+}

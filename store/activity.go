@@ -1,0 +1,135 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Activity is what the lines recorded or changed in a range of revisions, without simulated and imported results.
+type Activity struct {
+	Results []inspection.Result // by Number
+	Parts   []PartResults       // the complete parts of those results, by Number
+	Next    uint64              // the cursor to continue with
+	More    bool                // further changes may be waiting
+}
+
+// PartResults is a part with the results of its frames.
+type PartResults struct {
+	inspection.Part
+	Results []inspection.Result
+}
+
+// LastRevision returns the cursor of the present.
+func (s *Store) LastRevision(ctx context.Context) (uint64, error) {
+	at, err := s.cursorOf(ctx, math.MaxInt64)
+	return at.revision, err
+}
+
+// ActivityAfter returns the next changes after a cursor. Like a Consumer's, the cursor must be kept in this database.
+func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, err error) {
+	sel, err := newSelection(inspection.Query{})
+	if err != nil {
+		return a, err
+	}
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+		a = Activity{}
+		if a.Next, err = readRevision(ctx, q); err != nil || a.Next <= cursor {
+			return err
+		}
+		query, args := sel.changes(cursor)
+		rs, err := readResults(ctx, q, query, args...)
+		if err != nil || len(rs) == 0 {
+			return err
+		}
+		if a.More = len(rs) == watchPage; a.More {
+			a.Next = rs[len(rs)-1].Revision
+		}
+		if err := loadEvidence(ctx, q, rs, withoutHeatmapPNG); err != nil {
+			return err
+		}
+		return s.fillActivity(ctx, q, &a, rs)
+	})
+	if err != nil {
+		return Activity{}, fmt.Errorf("store: read new results: %w", err)
+	}
+	return a, nil
+}
+
+func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*row) error {
+	slices.SortFunc(rs, func(a, b *row) int { return cmp.Compare(a.n, b.n) })
+	var numbers []int64
+	changed, imported := map[int64][]*row{}, map[int64]bool{}
+	for _, r := range rs {
+		if numbers = append(numbers, r.part); !r.duplicate {
+			changed[r.part] = append(changed[r.part], r)
+		}
+	}
+	list, err := json.Marshal(numbers)
+	if err != nil {
+		return err
+	}
+	parts, err := readParts(ctx, q, "SELECT "+partColumns+" FROM parts p WHERE p.n IN (SELECT value FROM json_each(?1)) ORDER BY p.n", string(list))
+	if err != nil {
+		return err
+	}
+	for _, p := range parts {
+		if imported[p.n] = p.Order.Imported != nil; imported[p.n] || !p.Complete {
+			continue
+		}
+		results, err := p.allResults(ctx, q, changed[p.n])
+		if err != nil {
+			return err
+		}
+		a.Parts = append(a.Parts, PartResults{s.exportPart(p), results})
+	}
+	for _, r := range rs {
+		if !imported[r.part] {
+			a.Results = append(a.Results, r.Result)
+		}
+	}
+	return nil
+}
+
+// allResults returns the results of a part's frames. It reads them unless rs has them all.
+func (p *partRow) allResults(ctx context.Context, q querier, rs []*row) (results []inspection.Result, err error) {
+	if len(rs) < p.Frames() {
+		from, args := p.frames()
+		if rs, err = readResults(ctx, q, fmt.Sprintf("SELECT %s FROM %s LIMIT %d", resultColumns, from, maxPartResults), args...); err != nil {
+			return nil, err
+		}
+		if err := loadEvidence(ctx, q, rs, withoutHeatmapPNG); err != nil {
+			return nil, err
+		}
+	}
+	for _, r := range rs {
+		results = append(results, r.Result)
+	}
+	return results, nil
+}
+
+// LotIsComplete reports whether a station has seen as many parts of its job order's lot as the order expects. A part
+// that was measured again counts once.
+func (s *Store) LotIsComplete(ctx context.Context, o inspection.JobOrder) (complete bool, err error) {
+	if o.Lot == "" || o.Expected == 0 {
+		return false, nil
+	}
+	var n int
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+		rows, err := q.QueryContext(ctx, `SELECT count(*) FROM parts p INDEXED BY parts_lot
+			WHERE p.lot = ?1 AND p.lot <> '' AND p.line = ?2 AND p.station = ?3 AND p.replaced = 0 AND p.views <> '[]'`, o.Lot, o.Line, o.Station)
+		if err != nil {
+			return err
+		}
+		return one(rows, &n)
+	})
+	if err != nil {
+		return false, fmt.Errorf("store: count the parts of lot %s: %w", o.Lot, err)
+	}
+	return n >= o.Expected, nil
+}

@@ -1,0 +1,43 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// DiskOutlook is what a forecast of the data disk needs. Sizes are in bytes.
+type DiskOutlook struct {
+	Space      int64 // free, above the reserve at which images are deleted early; may be negative
+	BudgetLeft int64 // by how much the images may still grow; 0 also while the database cannot be read
+	Partial    bool  // the database cannot be read, so a forecast may be too long
+
+	ImagesPerDay, DatabasePerDay int64 // 0 until ten minutes are known
+	FullDay                      bool  // the rates cover about a day
+}
+
+// Outlook returns the state of the data disk. It also works without the database.
+func (im *Images) Outlook(ctx context.Context) (DiskOutlook, error) {
+	free, err := diskFree(im.dir)
+	if err != nil {
+		return DiskOutlook{}, fmt.Errorf("images: read free disk space: %w", err)
+	}
+	o := DiskOutlook{Space: free - im.reserve(), BudgetLeft: math.MaxInt64, FullDay: im.rates.images.coversDay()}
+	if im.cfg.Budget > 0 {
+		st, err := im.store.sums(ctx)
+		if o.BudgetLeft = max(im.cfg.Budget-st.Images[inspection.ImageKept].Bytes, 0); err != nil {
+			o.BudgetLeft, o.Partial = 0, true
+		}
+	}
+	o.ImagesPerDay, _ = im.rates.images.perDay()
+	o.DatabasePerDay, _ = im.rates.database.perDay()
+	return o, nil
+}
+
+func (g *growth) coversDay() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.samples) > 0 && g.samples[len(g.samples)-1].at.Sub(g.samples[0].at) > growthSpan*9/10
+}
