@@ -67,6 +67,11 @@ test-learn: setup ## Two nodes learn with learn: auto, share the version, and pa
 	@scripts/setup.sh postgres
 	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -timeout=60m -v -run Cluster ./learn
 
+.PHONY: test-brokers
+test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ (from conda-forge); 2 minutes
+	@scripts/setup.sh brokers
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestBrokers' ./delivery ./cmd/assayd
+
 .PHONY: race
 race: setup ## All tests under the race detector, but the board of 128 Mpx
 	@. scripts/env.sh; go test -race -timeout=30m -skip TestABoardOf128Megapixels ./...

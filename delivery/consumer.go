@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
@@ -18,23 +17,32 @@ const (
 	maxIdleWait = time.Minute
 )
 
-// consumer is one webhook with its delivery progress.
-type consumer struct {
-	Webhook
-	store     Store
-	log       *slog.Logger
-	transport *http.Transport
-	wake      chan struct{} // signals that rewindTo was set
+// feed is the order in which a consumer's events are delivered. It begins at the consumer's cursor.
+type feed interface {
+	// step delivers what is due and advances the consumer. It waits at most wait for new events. An error means that
+	// ctx ended or that the store fails; failures of the receiver go to recordFailure.
+	step(ctx context.Context, wait time.Duration) error
+}
 
-	saving sync.Mutex // serialises saves, so that the last one has the latest state
+// consumer is one cursor: the parts, or the alarms, of one receiver.
+type consumer struct {
+	receiver
+	ofAlarms bool
+	store    Store
+	log      *slog.Logger
+	wake     chan struct{} // signals that rewindTo was set
+
+	sending sync.Mutex // keeps the retry of a set-aside part from overtaking a sequence
+	saving  sync.Mutex // serialises saves, so that the last one has the latest state
 
 	mu       sync.Mutex
 	progress store.Consumer
 	rewindTo *uint64 // cursor of a requested replay; nil: none
-	sent     int64   // parts accepted by the receiver since the start
+	sent     int64   // events accepted by the receiver since the start
 
 	failedAt         time.Time // start of the receiver's outage under this lease; zero: none
 	mismatchedHolder string    // the lease holder, if its settings differ
+	fault            error     // what the sink found by itself on this node
 }
 
 // rewind redelivers the events after cursor. It never moves forward, so no undelivered event is skipped.
@@ -60,7 +68,7 @@ func (c *consumer) applyRewind() bool {
 	if c.rewindTo == nil {
 		return false
 	}
-	c.progress.Cursor, c.rewindTo = *c.rewindTo, nil
+	c.progress.Cursor, c.progress.Checkpoint, c.rewindTo = *c.rewindTo, "", nil
 	return true
 }
 
@@ -70,7 +78,7 @@ func (c *consumer) state() store.Consumer {
 	defer c.mu.Unlock()
 	state := c.progress
 	if c.rewindTo != nil {
-		state.Cursor = *c.rewindTo
+		state.Cursor, state.Checkpoint = *c.rewindTo, ""
 	}
 	return state
 }
@@ -87,43 +95,43 @@ func (c *consumer) save(ctx context.Context) error {
 // run delivers until ctx ends.
 func (c *consumer) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		err := c.deliver(ctx)
+		err := inspection.Guard(func() error { return c.deliver(ctx) })
 		if ctx.Err() != nil {
 			break
 		}
-		c.log.Error("parts cannot be read for a webhook; retrying", "error", err)
+		c.log.Error("events cannot be read for a consumer; retrying", "error", err, "stack", inspection.PanicStack(err))
 		pause(ctx, 10*time.Second)
 	}
 	// Save the cursor, so that accepted parts are not sent again after a restart.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	if err := c.save(ctx); err != nil {
-		c.log.Warn("a webhook's cursor was not saved: some parts will be delivered twice", "error", err)
+		c.log.Warn("a consumer's cursor was not saved: some parts will be delivered twice", "error", err)
 	}
 }
 
-// deliver sends parts in rounds. A round contains a part at most once, so the states of a part arrive in order.
+func (c *consumer) newFeed() feed {
+	if c.ofAlarms {
+		return &alarmFeed{consumer: c}
+	}
+	return c.sink.newFeed(c)
+}
+
+// deliver runs the feed, and saves its progress.
 func (c *consumer) deliver(ctx context.Context) error {
 	saved, unsaved := time.Now(), false
-	w := newWindow(c)
-	for {
+	for f := c.newFeed(); ctx.Err() == nil; {
 		if c.applyRewind() {
-			w, unsaved = newWindow(c), true
+			f, unsaved = c.newFeed(), true
 		}
-		wait := w.untilNextDue()
+		before, wait := c.state(), maxIdleWait
 		if unsaved {
-			wait = min(wait, max(0, saveEvery-time.Since(saved)))
+			wait = max(0, saveEvery-time.Since(saved))
 		}
-		if err := w.fill(ctx, wait); err != nil {
+		if err := f.step(ctx, wait); err != nil {
 			return err
 		}
-		if err := w.round(ctx); err != nil {
-			return err
-		}
-		if cursor := w.cursor(); cursor != c.state().Cursor {
-			c.setCursor(cursor)
-			unsaved = true
-		}
+		unsaved = unsaved || c.state() != before
 		if unsaved && time.Since(saved) >= saveEvery { // each save is a commit that delays frames
 			if err := c.save(ctx); err != nil {
 				return err
@@ -131,10 +139,18 @@ func (c *consumer) deliver(ctx context.Context) error {
 			saved, unsaved = time.Now(), false
 		}
 	}
+	return ctx.Err()
 }
 
 // nextParts waits for parts after a cursor, or for a replay.
 func (c *consumer) nextParts(ctx context.Context, cursor uint64, wait time.Duration) ([]inspection.Part, uint64, error) {
+	return untilReplay(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
+		return c.store.Events(ctx, cursor, wait, c.pageQuery())
+	})
+}
+
+// untilReplay returns what read returns. A replay interrupts it: then there are no events, and cursor stays.
+func untilReplay[E any](ctx context.Context, c *consumer, cursor uint64, read func(context.Context) ([]E, uint64, error)) ([]E, uint64, error) {
 	waiting, stop := context.WithCancel(ctx)
 	var waker sync.WaitGroup
 	defer waker.Wait()
@@ -146,19 +162,18 @@ func (c *consumer) nextParts(ctx context.Context, cursor uint64, wait time.Durat
 		case <-waiting.Done():
 		}
 	})
-	q := c.Filter
-	q.Limit = pageSize
-	parts, next, err := c.store.Events(waiting, cursor, wait, q)
+	events, next, err := read(waiting)
 	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 		return nil, cursor, nil
 	}
-	return parts, next, err
+	return events, next, err
 }
 
-func (c *consumer) setCursor(cursor uint64) {
+// advance records that all events up to cursor are handled.
+func (c *consumer) advance(cursor uint64, checkpoint string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.progress.Cursor = cursor
+	c.progress.Cursor, c.progress.Checkpoint = cursor, checkpoint
 }
 
 // recordFailure stores the receiver's last error. It logs and saves only the first failure of an outage.
@@ -168,28 +183,57 @@ func (c *consumer) recordFailure(ctx context.Context, why error) {
 		c.failedAt = time.Now()
 	}
 	first := c.progress.FailingSince.IsZero()
-	if c.progress.LastError = why.Error(); first {
+	if c.progress.LastError = inspection.TruncateDetail(why.Error()); first {
 		c.progress.FailingSince = time.Now()
 	}
 	c.mu.Unlock()
 	if !first {
 		return
 	}
-	c.log.Warn("a webhook is failing: parts are retried until it accepts them", "error", why)
+	c.log.Warn("a consumer is failing: parts are retried until it accepts them", "error", why)
 	if err := c.save(ctx); err != nil && ctx.Err() == nil {
-		c.log.Warn("a webhook's state is not saved", "error", err)
+		c.log.Warn("a consumer's state is not saved", "error", err)
 	}
 }
 
-func (c *consumer) recordSuccess() {
+// recordSuccess counts accepted events and ends an outage.
+func (c *consumer) recordSuccess(events int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sent++
+	c.sent += int64(events)
 	c.failedAt = time.Time{}
 	if !c.progress.FailingSince.IsZero() {
-		c.log.Info("a webhook accepts parts again", "after", time.Since(c.progress.FailingSince).Round(time.Second))
+		c.log.Info("a consumer accepts parts again", "after", time.Since(c.progress.FailingSince).Round(time.Second))
 		c.progress.FailingSince, c.progress.LastError = time.Time{}, ""
 	}
+}
+
+// send delivers one part to a receiver that takes them singly.
+func (c *consumer) send(ctx context.Context, p inspection.Part, l link) error {
+	err := inspection.Guard(func() error { return c.sender.sendPart(ctx, p, l) })
+	if err == nil {
+		c.recordSuccess(1)
+	}
+	return err
+}
+
+// runSink runs the sink until ctx ends, and keeps what it reports for the status.
+func (c *consumer) runSink(ctx context.Context) {
+	report := func(err error) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.fault = err
+	}
+	if err := inspection.Guard(func() error { c.sink.run(ctx, report); return nil }); err != nil {
+		c.log.Error("a consumer's connection has ended", "error", err, "stack", inspection.PanicStack(err))
+		report(err)
+	}
+}
+
+func (c *consumer) sinkFault() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fault
 }
 
 // pause sleeps for d or until ctx ends.

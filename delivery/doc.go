@@ -1,4 +1,7 @@
-// Package delivery notifies webhooks of part verdicts, at least once. The store's parts, in event order, are the
-// outbox, and each consumer has a cursor into it. Nothing is copied, so a receiver that is down for a week costs no
-// storage. The package does not know frames, cameras or models.
+// Package delivery sends parts and alarms to webhooks, MQTT and IPC-CFX brokers, and folders, at least once. The
+// store's parts, in event order, are the outbox. Nothing is copied, so a receiver that is down for a week costs no
+// storage. The package does not know images, cameras or models.
+//
+// A consumer is a cursor into the events, with its lease, replay and failure state. Its feed decides the order: a
+// window of parallel requests, a strict sequence, or batches for files. A sink speaks the receiver's protocol.
 package delivery

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -15,22 +14,24 @@ import (
 const (
 	// leaseTime is how long a node that died, hangs or lost the database keeps the others from notifying a consumer.
 	leaseTime = 10 * time.Second
-	// yieldAfter is how long a node keeps the lease while the receiver fails, in units of Webhook.Pause. Another node
-	// then tries, because the fault may be in this node's network.
+	// yieldAfter is how long a node keeps the lease while the receiver fails, in units of Subscription.Pause. Another
+	// node then tries, because the fault may be in this node's network.
 	yieldAfter = 30
 )
 
 // settingsDigest is a digest of what must be the same on all nodes, because they share the cursor.
-func (w Webhook) settingsDigest() string {
-	f := w.Filter
-	text := fmt.Sprintf("%q %v", []string{w.URL, f.Line, f.Station, f.Lot, f.WorkOrder, f.Product, f.Recipe}, f.Verdicts)
+func (r receiver) settingsDigest() string {
+	f := r.Filter
+	text := fmt.Sprintf("%q %v", []string{r.target, f.Line, f.Station, f.Lot, f.WorkOrder, f.Product, f.Recipe}, f.Verdicts)
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
 }
 
 // notify delivers new and set-aside parts until ctx ends.
 func (c *consumer) notify(ctx context.Context) {
 	var retrying sync.WaitGroup
-	retrying.Go(func() { c.retrySetAside(ctx) })
+	if c.sender != nil && !c.ofAlarms {
+		retrying.Go(func() { c.retrySetAside(ctx) })
+	}
 	c.run(ctx)
 	retrying.Wait()
 }
@@ -41,7 +42,7 @@ func (c *consumer) competeForLease(ctx context.Context) {
 		asked := time.Now()
 		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseTime)
 		if err != nil && !failing && ctx.Err() == nil {
-			c.log.Warn("a webhook's lease cannot be read; retrying", "error", err)
+			c.log.Warn("a consumer's lease cannot be read; retrying", "error", err)
 		}
 		if failing = err != nil; failing {
 			continue
@@ -55,7 +56,7 @@ func (c *consumer) competeForLease(ctx context.Context) {
 		if !lease.Held {
 			continue
 		}
-		c.log.Info("this node notifies a webhook now")
+		c.log.Info("this node notifies a consumer now")
 		c.holdLease(ctx, &lease, asked)
 		if c.shouldYield() {
 			pause(ctx, 2*saveEvery) // let another node acquire it first
@@ -88,23 +89,23 @@ func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, as
 		err = c.store.RenewConsumer(release, c.state(), lease, 0)
 	}
 	if err != nil {
-		c.log.Info("a webhook's lease has ended: delivery resumes from the saved cursor, so some parts may be sent twice", "error", err)
+		c.log.Info("a consumer's lease has ended: delivery resumes from the saved cursor, so some parts may be sent twice", "error", err)
 	}
 }
 
 func (c *consumer) shouldYield() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*cmp.Or(c.Pause, defaultRetryPause)
+	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*c.retryPause()
 }
 
-// settingsWarnings names a lease holder that has another configuration under this webhook's name.
+// settingsWarnings names a lease holder that has another configuration under this consumer's name.
 func (c *consumer) settingsWarnings() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mismatchedHolder == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("webhook %s has another URL or filter on node %s, which notifies it now, so this node's are not used: "+
-		"configure it alike on all nodes, or give each its own name", c.Name, c.mismatchedHolder)}
+	return []string{fmt.Sprintf("%s %s has another destination or filter on node %s, which notifies it now, so this node's are not used: "+
+		"configure it alike on all nodes, or give each its own name", c.kind, c.Name, c.mismatchedHolder)}
 }

@@ -57,7 +57,7 @@ func TestOneNodeNotifiesAndAnotherTakesOver(t *testing.T) {
 	record(t, b, "2", inspection.Fail)
 	heard(t, standby)
 	viaB.has()
-	if w := fmt.Sprint(standby.Warnings(t.Context())); !strings.Contains(w, "another URL or filter on node a") {
+	if w := fmt.Sprint(standby.Warnings(t.Context())); !strings.Contains(w, "another destination or filter on node a") {
 		t.Errorf("got warnings %s, want the difference named", w)
 	}
 	must(t, standby.Replay(t.Context(), "mes", time.Unix(1, 0)))

@@ -1,7 +1,6 @@
 package delivery_test
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -111,20 +110,13 @@ func outbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (
 	t.Helper()
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
-	o, err := delivery.New(t.Context(), []delivery.Webhook{{Name: "mes", URL: srv.URL, Secrets: secrets, Filter: filter, Pause: time.Millisecond}}, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { o.Run(ctx) })
-	stop = func() {
-		cancel()
-		running.Wait()
+	sub := subscription()
+	sub.Filter = filter
+	o, end := run(t, s, delivery.Webhook{Subscription: sub, URL: srv.URL, Secrets: secrets})
+	return o, func() {
+		end()
 		srv.Close() // what was on its way has its answer, and none that is set later
 	}
-	t.Cleanup(stop)
-	return o, stop
 }
 
 // until waits for a state of the outbox's webhook.
@@ -235,9 +227,9 @@ func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
 	}
 	reg := prometheus.NewRegistry()
 	hook := func(name string) delivery.Webhook {
-		return delivery.Webhook{Name: name, URL: "http://127.0.0.1:1/", Secrets: secrets}
+		return delivery.Webhook{Subscription: delivery.Subscription{Name: name}, URL: "http://127.0.0.1:1/", Secrets: secrets}
 	}
-	o, err := delivery.New(t.Context(), []delivery.Webhook{hook("long"), hook("short"), hook("new")}, s, slog.New(slog.DiscardHandler), reg)
+	o, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{hook("long"), hook("short"), hook("new")}, s, slog.New(slog.DiscardHandler), reg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -285,20 +277,4 @@ func TestAConsumerResumesAtItsCursor(t *testing.T) {
 		want = append(want, fmt.Sprint(i)+" FAIL")
 	}
 	m.has(want...)
-}
-
-func TestWebhooksAreRefusedWithTheReason(t *testing.T) {
-	s := open(t, t.TempDir())
-	good := delivery.Webhook{Name: "a", URL: "http://127.0.0.1:1/", Secrets: secrets}
-	for want, hooks := range map[string][]delivery.Webhook{
-		"no name":    {{URL: good.URL, Secrets: secrets}},
-		"http://":    {{Name: "a", URL: "127.0.0.1:1", Secrets: secrets}},
-		"user name":  {{Name: "a", URL: "http://u:p@127.0.0.1:1/", Secrets: secrets}},
-		"no secret":  {{Name: "a", URL: good.URL}},
-		"are called": {good, good},
-	} {
-		if _, err := delivery.New(t.Context(), hooks, s, slog.New(slog.DiscardHandler), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want an error with %q", err, want)
-		}
-	}
 }

@@ -111,7 +111,7 @@ func sendOne(t *testing.T, w delivery.Webhook, reg prometheus.Registerer) *deliv
 	t.Helper()
 	s := open(t, t.TempDir())
 	w.Name, w.Secrets, w.Pause = "mes", secrets, time.Millisecond
-	o, err := delivery.New(t.Context(), []delivery.Webhook{w}, s, slog.New(slog.DiscardHandler), reg)
+	o, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{w}, s, slog.New(slog.DiscardHandler), reg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,16 +1,36 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// retryEvery is the pause after a page of set-aside parts of which none was accepted, in units of Webhook.Pause.
+// retryEvery is the pause after a page of set-aside parts of which none was accepted, in units of Subscription.Pause.
 const retryEvery = 30
+
+func (c *consumer) setAside(ctx context.Context, p inspection.Part, why error) error {
+	if c.state().FailingSince.IsZero() { // an outage is logged once
+		c.log.Warn("a part was not delivered: it is set aside and tried again", "part", p.ID, "serial", p.Serial, "error", why)
+	}
+	return c.store.SetAside(ctx, inspection.RefusedPart{
+		Consumer: c.Name, Part: p.ID, Revision: p.Revision, Error: inspection.TruncateDetail(why.Error()), At: time.Now(),
+	})
+}
+
+// retryPart sends a part's current state out of turn, and reports whether it needs no further attempt.
+func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done bool, err error) {
+	c.sending.Lock()
+	defer c.sending.Unlock()
+	p, obsolete, err := c.reloadPart(ctx, id)
+	if err != nil {
+		return false, err
+	}
+	return obsolete || c.send(ctx, p, link{}) == nil, nil
+}
 
 // reloadPart returns a part as it is now: a late retry must not say PASS of a part that has failed or was replaced
 // since. A part is obsolete when it has joined another one, or when its verdict no longer passes the filter.
@@ -33,10 +53,10 @@ func (c *consumer) retrySetAside(ctx context.Context) {
 	for ctx.Err() == nil {
 		next, progress, err := c.retryPage(ctx, after)
 		if err != nil && ctx.Err() == nil {
-			c.log.Error("set-aside parts cannot be read for a webhook; retrying", "error", err)
+			c.log.Error("set-aside parts cannot be read for a consumer; retrying", "error", err)
 		}
 		if after = next; !progress {
-			pause(ctx, retryEvery*cmp.Or(c.Pause, defaultRetryPause))
+			pause(ctx, retryEvery*c.retryPause())
 		}
 	}
 }
@@ -48,11 +68,11 @@ func (c *consumer) retryPage(ctx context.Context, after inspection.ResultID) (ne
 		return after, false, err
 	}
 	for _, a := range asides {
-		p, obsolete, err := c.reloadPart(ctx, a.Part)
+		done, err := c.retryPart(ctx, a.Part)
 		if err != nil {
 			return a.Part, false, err
 		}
-		if !obsolete && c.post(ctx, p) != nil {
+		if !done {
 			continue
 		}
 		if err := c.store.ClearSetAside(ctx, a); err != nil {

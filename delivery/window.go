@@ -43,6 +43,18 @@ type window struct {
 
 func newWindow(c *consumer) *window { return &window{consumer: c, read: c.state().Cursor} }
 
+// step sends one round. A round contains a part at most once, so the states of a part arrive in order.
+func (w *window) step(ctx context.Context, wait time.Duration) error {
+	if err := w.fill(ctx, min(wait, w.untilNextDue())); err != nil {
+		return err
+	}
+	if err := w.round(ctx); err != nil {
+		return err
+	}
+	w.advance(w.cursor(), "")
+	return nil
+}
+
 // cursor is the event up to which everything is delivered or set aside.
 func (w *window) cursor() uint64 {
 	if len(w.messages) > 0 {
@@ -87,14 +99,12 @@ func (w *window) probe(ctx context.Context) error {
 	if time.Now().Before(w.probeAt) {
 		return nil
 	}
-	q := w.Filter
-	q.Limit = pageSize
-	newest, err := w.store.ListParts(ctx, q)
+	newest, err := w.store.ListParts(ctx, w.pageQuery())
 	if err != nil {
 		return err
 	}
 	i := slices.IndexFunc(newest.Parts, func(p inspection.Part) bool { return p.Event > w.read })
-	if i >= 0 && w.post(ctx, newest.Parts[i]) == nil {
+	if i >= 0 && w.send(ctx, newest.Parts[i], link{}) == nil {
 		w.markReceiverHealthy()
 		return nil
 	}
@@ -128,10 +138,7 @@ func (w *window) round(ctx context.Context) error {
 		}
 		switch m.failures++; {
 		case m.othersAccepted && m.failures >= minFailures:
-			w.log.Warn("a webhook refuses a part and accepts others: it is set aside and tried again",
-				"part", m.part.ID, "serial", m.part.Serial, "error", m.err)
-			aside := inspection.RefusedPart{Consumer: w.Name, Part: m.part.ID, Revision: m.part.Revision, Error: m.err.Error(), At: time.Now()}
-			if err := w.store.SetAside(ctx, aside); err != nil {
+			if err := w.setAside(ctx, m.part, m.err); err != nil {
 				return err
 			}
 			m.done = true
@@ -168,7 +175,7 @@ func (w *window) attempt(ctx context.Context) (due []*message, err error) {
 	g.SetLimit(maxParallel)
 	for _, m := range due {
 		g.Go(func() error {
-			m.err = w.post(ctx, m.part)
+			m.err = w.send(ctx, m.part, link{})
 			return nil
 		})
 	}

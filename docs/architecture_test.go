@@ -130,7 +130,14 @@ var importRules = []importRule{
 	{
 		path:     "delivery",
 		internal: []string{"inspection", "store", "proto"}, // proto signs, see ADR 0023
-		external: []string{"net/http"},
+		external: []string{ // see ADR 0049; x/sys renames without replacing
+			"net/http", "github.com/eclipse/paho.golang", "github.com/Azure/go-amqp", "github.com/google/uuid", "golang.org/x/sys",
+		},
+	},
+	{
+		// A throw-away MQTT broker for demos and tests.
+		path:     "delivery/mosquitto",
+		external: []string{"github.com/eclipse/paho.golang"},
 	},
 	{
 		path:     "server",

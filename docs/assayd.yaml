@@ -217,8 +217,22 @@ delivery:
   # Receivers that get a POST for each part: [{name: mes, url: "http://127.0.0.1:9000/parts", secret_file:
   # mes.secret}]. The file holds one secret per line (openssl rand -base64 32); with two lines both sign.
   # ca_file names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line,
-  # station, lot, work_order, product, recipe and verdicts filter what is sent.
+  # station, lot, work_order, product, recipe and verdicts filter what is sent, and alarms: true adds alarms,
+  # here and in the lists below.
   webhooks: []
+  # MQTT 5 brokers that get each part and the node's retained status: [{name: plant, url: "mqtts://broker:8883",
+  # user: assay, password_file: mqtt.password}]. Further keys: ca_file, allow_plaintext_password, topic
+  # (assay/{line}/{station}/part), alarm_topic (assay/{line}/{station}/alarm), status_topic (assay/nodes/{node},
+  # or none). See docs/brokers.md.
+  mqtt: []
+  # AMQP 1.0 brokers that get IPC-CFX UnitsInspected for each part: [{name: factory, url: "amqps://broker:5671",
+  # address: /exchanges/cfx, user: assay, password_file: cfx.password}]. Further keys: ca_file,
+  # allow_plaintext_password, virtual_host, handle (Assay.{line}.{station}).
+  cfx: []
+  # Existing folders that get files of parts: [{name: drop, folder: /mnt/mes/aoi, format: csv, per: lot}].
+  # format is csv or ndjson, per is lot or hour. quiet is the time from a lot's last event (10m), or from the
+  # end of the hour (1m), until the file is written.
+  files: []
 
 # Cluster membership.
 cluster:

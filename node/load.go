@@ -126,7 +126,7 @@ func decode(k *koanf.Koanf, cfg *Config) error {
 		Result:           cfg,
 		WeaklyTypedInput: true, // the environment and --set supply only strings
 		ErrorUnused:      true,
-		DecodeHook:       mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook, webhooksHook, mapstructure.TextUnmarshallerHookFunc()),
+		DecodeHook:       mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook, entriesHook, mapstructure.TextUnmarshallerHookFunc()),
 	}})
 	if err != nil {
 		return fmt.Errorf("configuration: %s; `assayd config` shows each key with its description and default", oneLine(err))

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/delivery"
 )
 
 func TestAWebhooksCAFile(t *testing.T) {
@@ -23,9 +25,9 @@ func TestAWebhooksCAFile(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{"pem": "", "windows": "", "der": "as PEM", "missing": "ca_file"} {
-		hook, err := WebhookConfig{SecretFile: filepath.Join(dir, "secret"), CAFile: filepath.Join(dir, name)}.webhook()
+		hook, err := WebhookConfig{SecretFile: filepath.Join(dir, "secret"), CAFile: filepath.Join(dir, name)}.destination(delivery.Subscription{})
 		if err == nil {
-			_, err = cert.Verify(x509.VerifyOptions{Roots: hook.RootCAs})
+			_, err = cert.Verify(x509.VerifyOptions{Roots: hook.(delivery.Webhook).RootCAs})
 		}
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)

@@ -20,6 +20,10 @@ export ASSAY_ONNXRUNTIME_LIB="${ASSAY_ONNXRUNTIME_LIB:-$ASSAY_ONNXRUNTIME_OWN}"
 # For the Python scripts that load ONNX Runtime. A node switches its telemetry off by itself.
 export ORT_DISABLE_TELEMETRY=1
 
+# The brokers that scripts/setup.sh provides for tests and demos.
+export ASSAY_MOSQUITTO="${ASSAY_MOSQUITTO:-$ASSAY_ROOT/.tools/mosquitto/usr/sbin/mosquitto}"
+export ASSAY_RABBITMQ="${ASSAY_RABBITMQ:-$ASSAY_ROOT/.tools/rabbitmq}" # a conda environment
+
 # `pkg-config opencv4` names every OpenCV module of the machine, and some drag in GTK, VTK and more. --as-needed links
 # the four that are called; Debian's g++ does that by itself, others do not. "-O2 -g" is Go's default, which setting the
 # variable would otherwise drop.

@@ -24,6 +24,8 @@ if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgres
   debian_packages+=(postgresql)
 fi
 if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs it
+# What the unpacked mosquitto links.
+if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
 
@@ -95,19 +97,31 @@ install_onnxruntime() {
     "$digest" "$ASSAY_ONNXRUNTIME_OWN" "115 MB"
 }
 
-# A test puts a node behind nginx. The package is unpacked, not installed: that would start a web server on port 80.
-unpack_nginx() {
-  local dir=$ASSAY_ROOT/.tools/nginx as_root=()
-  if [ -x "$dir/usr/sbin/nginx" ] || command -v nginx >/dev/null; then return; fi
-  command -v apt-get >/dev/null || die "the tests need nginx, and this is not Debian. Put nginx on PATH, then run this again."
+# Servers for tests are unpacked, not installed: that would start them on their usual ports.
+unpack_server() {
+  local name=$1 dir=$ASSAY_ROOT/.tools/$1 as_root=()
+  if [ -x "$dir/usr/sbin/$name" ] || command -v "$name" >/dev/null; then return; fi
+  command -v apt-get >/dev/null || die "$name is needed, and this is not Debian. Put $name on PATH, then run this again."
   [ "$(id -u)" -eq 0 ] || as_root=(sudo)
   mkdir -p "$dir"
-  (cd "$dir" && { apt-get -qq download nginx || { "${as_root[@]}" apt-get -q update && apt-get -qq download nginx; }; } &&
-    dpkg-deb -x nginx_*.deb . && rm nginx_*.deb) ||
-    die "Debian's nginx could not be unpacked. Put nginx on PATH, then run this again."
+  (cd "$dir" && { apt-get -qq download "$name" || { "${as_root[@]}" apt-get -q update && apt-get -qq download "$name"; }; } &&
+    dpkg-deb -x "$name"_*.deb . && rm "$name"_*.deb) ||
+    die "Debian's $name could not be unpacked. Put $name on PATH, then run this again."
+}
+
+# Debian 12 has RabbitMQ 3, where AMQP 1.0 is a plugin with other addresses.
+install_rabbitmq() {
+  [ ! -x "$ASSAY_RABBITMQ/bin/rabbitmq-server" ] || return 0
+  local conda
+  conda=$(command -v micromamba || command -v mamba || command -v conda) ||
+    die "RabbitMQ 4 comes from conda-forge. Put micromamba, mamba or conda on PATH, then run this again."
+  say "installing RabbitMQ from conda-forge"
+  "$conda" create -q -y -p "$(realpath -m "$ASSAY_RABBITMQ")" --override-channels -c conda-forge 'rabbitmq-server=4.1'
 }
 
 need_programs
 install_debian_packages
 install_onnxruntime
-if [ "${1:-}" = tests ]; then unpack_nginx; fi
+if [ "${1:-}" = tests ]; then unpack_server nginx; fi
+if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
+if [ "${1:-}" = brokers ]; then install_rabbitmq; fi

@@ -129,10 +129,10 @@ type JobOrders interface {
 	OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error)
 }
 
-// Deliveries reports on webhooks and replays them.
+// Deliveries reports on consumers and replays them.
 type Deliveries interface {
 	Deliveries(ctx context.Context) ([]inspection.DeliveryStatus, error)
-	// Replay resends the parts with a frame at or after from. ErrNotFound for an unknown webhook.
+	// Replay resends the parts with a frame at or after from. ErrNotFound for an unknown consumer.
 	Replay(ctx context.Context, name string, from time.Time) error
 }
 

@@ -36,13 +36,13 @@ func (s *Store) AcquireConsumer(ctx context.Context, name, settings string, ttl 
 	var taken bool
 	read := func(ctx context.Context, q querier) error {
 		// A lease that ends further ahead than any may was written before the server's clock was set back.
-		rows, err := q.QueryContext(ctx, `SELECT c.name, c.cursor, c.failing_since, c.last_error, l.holder, l.settings, l.renewals,
+		rows, err := q.QueryContext(ctx, `SELECT c.name, c.cursor, c.checkpoint, c.failing_since, c.last_error, l.holder, l.settings, l.renewals,
 			l.holder <> ?2 AND l.expires_at - `+serverMicros+` BETWEEN 1 AND ?3
 			FROM consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = ?1`, name, s.cfg.Node, 2*ttl.Microseconds())
 		if err != nil {
 			return err
 		}
-		return one(rows, &c.Name, &c.Cursor, timeColumn{&c.FailingSince}, &c.LastError, &l.Holder, &l.Settings, &l.renewals, &taken)
+		return one(rows, &c.Name, &c.Cursor, &c.Checkpoint, timeColumn{&c.FailingSince}, &c.LastError, &l.Holder, &l.Settings, &l.renewals, &taken)
 	}
 	if s.snapshot(ctx, s.nodePool, func(q querier) error { return read(ctx, q) }) == nil && taken {
 		return c, l, nil // a node that stands by takes no write lock
@@ -92,7 +92,8 @@ func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease,
 // RewindConsumer moves a consumer's cursor back, never forward, and makes the holder of its lease begin there.
 func (s *Store) RewindConsumer(ctx context.Context, name string, cursor uint64) error {
 	err := s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec("UPDATE consumers SET cursor = ?2 WHERE name = ?1 AND cursor > ?2", name, int64(cursor)); err != nil {
+		if _, err := t.exec("UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > ?2 THEN ?2 ELSE cursor END WHERE name = ?1",
+			name, int64(cursor)); err != nil {
 			return err
 		}
 		_, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = ?1", name)

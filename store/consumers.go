@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,6 +15,7 @@ import (
 type Consumer struct {
 	Name         string
 	Cursor       uint64    // all events up to this one were handled; see inspection.Part.Event
+	Checkpoint   string    // what else it needs to resume at Cursor; a rewind clears it
 	FailingSince time.Time // zero: it is healthy
 	LastError    string
 }
@@ -32,11 +34,11 @@ func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 		if _, err := t.exec("INSERT INTO consumers (name, cursor, last_error) VALUES (?1, ?2, '') ON CONFLICT DO NOTHING", name, int64(last)); err != nil {
 			return err
 		}
-		rows, err := t.QueryContext(t.ctx, "SELECT cursor, failing_since, last_error FROM consumers WHERE name = ?1", name)
+		rows, err := t.QueryContext(t.ctx, "SELECT cursor, checkpoint, failing_since, last_error FROM consumers WHERE name = ?1", name)
 		if err != nil {
 			return err
 		}
-		return one(rows, &c.Cursor, timeColumn{&c.FailingSince}, &c.LastError)
+		return one(rows, &c.Cursor, &c.Checkpoint, timeColumn{&c.FailingSince}, &c.LastError)
 	})
 	if err != nil {
 		return c, fmt.Errorf("store: consumer %s: %w", name, err)
@@ -56,7 +58,8 @@ func (s *Store) SaveConsumer(ctx context.Context, c Consumer) error {
 }
 
 func (t *tx) saveConsumer(c Consumer) error {
-	_, err := t.exec("UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4 WHERE name = ?1", c.Name, int64(c.Cursor), micros(c.FailingSince), c.LastError)
+	_, err := t.exec("UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4, checkpoint = ?5 WHERE name = ?1",
+		c.Name, int64(c.Cursor), micros(c.FailingSince), c.LastError, c.Checkpoint)
 	return err
 }
 
@@ -160,4 +163,33 @@ func (s *Store) CursorAt(ctx context.Context, from time.Time) (cursor uint64, er
 		return 0, fmt.Errorf("store: find the events since %s: %w", from.Format(time.RFC3339), err)
 	}
 	return cursor, nil
+}
+
+// ChangeCursor returns the cursor with which PartsAfter continues after a revision.
+func (s *Store) ChangeCursor(ctx context.Context, revision uint64) (string, error) {
+	c, err := s.cursorOf(ctx, revision)
+	if err != nil {
+		return "", fmt.Errorf("store: cursor of revision %d: %w", revision, err)
+	}
+	return c.String(), nil
+}
+
+// ReserveFile returns the number for a consumer's next file of a stem, atLeast or more. A file with the digest of the
+// last one gets that one's number again, so a write can be repeated after a crash.
+func (s *Store) ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (number int, err error) {
+	err = s.w.transact(ctx, func(t *tx) error {
+		next, err := readAll(t.ctx, t, scanValue[int], `SELECT CASE WHEN digest = ?3 THEN number ELSE number + 1 END
+			FROM consumer_files WHERE consumer = ?1 AND stem = ?2`, consumer, stem, digest)
+		if err != nil {
+			return err
+		}
+		number = slices.Max(append(next, atLeast))
+		_, err = t.exec(`INSERT INTO consumer_files (consumer, stem, number, digest) VALUES (?1, ?2, ?3, ?4)
+			ON CONFLICT (consumer, stem) DO UPDATE SET number = excluded.number, digest = excluded.digest`, consumer, stem, number, digest)
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("store: number a file of consumer %s: %w", consumer, err)
+	}
+	return number, nil
 }

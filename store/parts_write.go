@@ -79,7 +79,7 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspe
 	if recipe.Name == "" {
 		recipe.Name = f.Recipe
 	}
-	isNew := p.n == 0
+	isNew, lot := p.n == 0, p.Lot
 	if isNew {
 		p.n, p.Recipe, p.RecipeRevision = n, recipe.Name, recipe.Revision
 	} else if recipe.Name != p.Recipe && p.OtherRecipe == "" {
@@ -95,6 +95,7 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspe
 	}
 	p.cover(at)
 	before := p.Part
+	before.Lot = lot // a change of it is an event
 	p.Add(m.spec, f.View, v)
 	p.observe(m, v)
 	return t.saveRun(p, to.others, runChange{before: before, revision: revision, insert: isNew, joins: isNew})

@@ -22,9 +22,9 @@ func (a *app) deliveriesCommand() *cobra.Command {
 	var replay, from string
 	cmd := &cobra.Command{
 		Use:   "deliveries",
-		Short: "Show the webhooks and their backlog, or resend parts (--replay)",
-		Long: "Show each webhook of delivery.webhooks with its backlog and rejected parts. --replay NAME --from\n" +
-			"TIME resends the parts that had a frame at or after that time.\n\n" + exitStatusHelp,
+		Short: "Show webhooks, brokers and folders, or resend parts (--replay)",
+		Long: "Show each webhook, broker and folder with its backlog and rejected parts. --replay NAME --from\n" +
+			"TIME resends the parts that had a frame at or after that time; NAME/alarms resends alarms.\n\n" + exitStatusHelp,
 		Example: "  assay deliveries\n  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -57,7 +57,7 @@ func (a *app) deliveriesCommand() *cobra.Command {
 			return a.listDeliveries(resp)
 		},
 	}
-	cmd.Flags().StringVar(&replay, "replay", "", "send parts to this webhook again")
+	cmd.Flags().StringVar(&replay, "replay", "", "send parts to this consumer again")
 	cmd.Flags().StringVar(&from, "from", "", "start time of the replay, RFC 3339 such as 2026-11-22T08:00:00Z")
 	return cmd
 }
@@ -72,7 +72,7 @@ func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
 		return nil
 	}
 	if len(resp.GetDeliveries()) == 0 {
-		fmt.Fprintln(a.Out, "No webhook is configured: name a receiver in delivery.webhooks of the node's configuration.")
+		fmt.Fprintln(a.Out, "No consumer is configured: name one in delivery.webhooks, mqtt, cfx or files of the node's configuration.")
 		return nil
 	}
 	var cells [][]string
@@ -83,7 +83,7 @@ func (a *app) listDeliveries(resp *assayv1.ListDeliveriesResponse) error {
 		}
 		cells = append(cells, []string{d.GetName(), fmt.Sprint(d.GetBehind()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state})
 	}
-	if err := a.PrintGrid([]cli.Column{{Name: "WEBHOOK"}, {Name: "BEHIND"}, {Name: "REFUSED"}, {Name: "URL"}, {Name: "STATE", Width: cli.LastColumn}}, cells); err != nil {
+	if err := a.PrintGrid([]cli.Column{{Name: "CONSUMER"}, {Name: "BEHIND"}, {Name: "REFUSED"}, {Name: "URL"}, {Name: "STATE", Width: cli.LastColumn}}, cells); err != nil {
 		return err
 	}
 	for _, d := range resp.GetDeliveries() {
@@ -125,7 +125,7 @@ func (a *app) receiveCommand() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("--listen: %w", err)
 			}
-			return receive(cmd.Context(), lis, secrets, a.received)
+			return receive(cmd.Context(), lis, secrets, a.received, a.receivedAlarm)
 		},
 	}
 	cmd.Flags().StringVar(&file, "secret-file", "", "file with the webhook's secrets, one per line")
@@ -142,8 +142,17 @@ func (a *app) received(id string, p *assayv1.Part) error {
 	return err
 }
 
-// receive serves signed webhooks until ctx ends. If take fails, the node resends the message.
-func receive(ctx context.Context, lis net.Listener, secrets [][]byte, take func(id string, p *assayv1.Part) error) error {
+// receivedAlarm prints an alarm event.
+func (a *app) receivedAlarm(m *assayv1.Alarm) error {
+	if a.JSON {
+		return a.PrintProto(m)
+	}
+	_, err := fmt.Fprintf(a.Out, "%s  alarm %s %s  %s/%s: %s\n", m.GetId(), m.GetKind(), m.GetState(), cli.Dash(m.GetLine()), cli.Dash(m.GetStation()), cli.Plain(m.GetMessage()))
+	return err
+}
+
+// receive serves signed webhooks until ctx ends. If take or alarm fails, the node resends the message.
+func receive(ctx context.Context, lis net.Listener, secrets [][]byte, take func(id string, p *assayv1.Part) error, alarm func(*assayv1.Alarm) error) error {
 	srv := &http.Server{ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxEvent))
 		if err == nil {
@@ -155,12 +164,16 @@ func receive(ctx context.Context, lis net.Listener, secrets [][]byte, take func(
 			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
 		}
-		p := &assayv1.Part{}
-		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(body, p); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
+		read, p, m := protojson.UnmarshalOptions{DiscardUnknown: true}, &assayv1.Part{}, &assayv1.Alarm{}
+		handle := func() error { return take(r.Header.Get(proto.WebhookID), p) }
+		if r.Header.Get("Assay-Event") == "alarm" {
+			handle, err = func() error { return alarm(m) }, read.Unmarshal(body, m)
+		} else {
+			err = read.Unmarshal(body, p)
 		}
-		if err := take(r.Header.Get(proto.WebhookID), p); err != nil {
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		} else if err := handle(); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})}

@@ -80,7 +80,7 @@ func hearing(t *testing.T) (*childnode.Node, *receiver) {
 			defer heard.mu.Unlock()
 			heard.verdicts[p.GetSerial()] = append(heard.verdicts[p.GetSerial()], verdictName(p.GetVerdict()))
 			return nil
-		})
+		}, func(*assayv1.Alarm) error { return nil })
 	}()
 	t.Cleanup(func() { stop(); <-ended })
 	return node(t, fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+lis.Addr().String()+"/", file)), heard

@@ -47,7 +47,7 @@ const demoIoU = 0.33
 // Commands are the parts of other commands that the demos show.
 type Commands struct {
 	// Receive serves webhooks until ctx ends, and PrintPart prints one, as "assay receive" does.
-	Receive   func(ctx context.Context, lis net.Listener, secrets [][]byte, take func(string, *assayv1.Part) error) error
+	Receive   func(ctx context.Context, lis net.Listener, secrets [][]byte, take func(string, *assayv1.Part) error, alarm func(*assayv1.Alarm) error) error
 	PrintPart func(id string, p *assayv1.Part) error
 	// DrawResult writes a result's image with its defects to a file.
 	DrawResult func(ctx context.Context, client assayv1.ResultServiceClient, id, file string) error

@@ -204,7 +204,7 @@ func (a *app) deliverParts(ctx context.Context, addr string, secret []byte) erro
 			}
 			fmt.Fprint(a.Out, "  ")
 			return a.PrintPart(id, p)
-		})
+		}, func(*assayv1.Alarm) error { return nil })
 	})
 	defer receiver.Wait()
 	defer stop()

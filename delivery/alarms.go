@@ -1,0 +1,71 @@
+package delivery
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// alarmsSuffix names a destination's second cursor. Alarms must not wait behind a backlog of parts or an open lot.
+const alarmsSuffix = "/alarms"
+
+// alarmFeed sends alarm events one after another. None is set aside: "raised" must not arrive after "cleared".
+type alarmFeed struct {
+	*consumer
+	failures int // in a row
+}
+
+func (f *alarmFeed) step(ctx context.Context, wait time.Duration) error {
+	cursor := f.state().Cursor
+	alarms, next, err := untilReplay(ctx, f.consumer, cursor, func(ctx context.Context) ([]inspection.Alarm, uint64, error) {
+		return f.store.AlarmEvents(ctx, cursor, wait, pageSize)
+	})
+	if err != nil {
+		return err
+	}
+	for _, a := range alarms {
+		if !a.Concerns(f.Filter.Line, f.Filter.Station) {
+			continue
+		}
+		if err := f.sink.sendAlarm(ctx, a); err != nil {
+			f.failures++
+			return f.waitToRetry(ctx, f.failures, err)
+		}
+		f.failures = 0
+		f.recordSuccess(1)
+		f.advance(a.Event, "")
+	}
+	f.advance(next, "")
+	return nil
+}
+
+// behind counts the events after cursor.
+func (c *consumer) behind(ctx context.Context, cursor uint64) (n int, err error) {
+	if !c.ofAlarms {
+		return c.store.EventsAfter(ctx, cursor)
+	}
+	for {
+		alarms, next, err := c.store.AlarmEvents(ctx, cursor, 0, pageSize)
+		if n, cursor = n+len(alarms), next; err != nil || len(alarms) < pageSize {
+			return n, err
+		}
+	}
+}
+
+// cursorAt returns a cursor that precedes the events at or after from.
+func (c *consumer) cursorAt(ctx context.Context, from time.Time) (cursor uint64, err error) {
+	if !c.ofAlarms {
+		return c.store.CursorAt(ctx, from)
+	}
+	for {
+		alarms, next, err := c.store.AlarmEvents(ctx, cursor, 0, pageSize)
+		if i := slices.IndexFunc(alarms, func(a inspection.Alarm) bool { return !a.At().Before(from) }); i >= 0 {
+			return alarms[i].Event - 1, nil
+		}
+		if cursor = next; err != nil || len(alarms) < pageSize {
+			return cursor, err
+		}
+	}
+}

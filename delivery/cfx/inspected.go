@@ -1,0 +1,170 @@
+package cfx
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Values of TestResult and VerificationResult. A TestResult is never left out: the official classes then read Passed.
+const (
+	passed  = "Passed"
+	failed  = "Failed"
+	errored = "Error"
+	aborted = "Aborted"
+
+	notVerified = "NotVerifiedYet"
+	confirmed   = "DefectConfirmed"
+	rejected    = "DefectRejected"
+)
+
+type unitsInspected struct {
+	TransactionID              string `json:"TransactionId"`
+	InspectionMethod           string
+	SamplingInformation        struct{ SamplingMethod string }
+	Inspector                  struct{ ActorType string }
+	RecipeName, RecipeRevision string
+	InspectedUnits             []unit
+}
+
+type unit struct {
+	UnitIdentifier              string `json:",omitempty"`
+	OverallResult, Verification string
+	Inspections                 []step
+}
+
+// step is CFX's Inspection: one frame, or a reason against the part that no frame shows.
+type step struct {
+	UniqueIdentifier, InspectionName       string
+	InspectionStartTime, InspectionEndTime time.Time `json:",omitzero"`
+	Result, Verification                   string
+	Comments, Error                        string   `json:",omitempty"`
+	DefectsFound                           []defect `json:",omitempty"`
+}
+
+type defect struct {
+	UniqueIdentifier, DefectCode, DefectCategory, Description string
+	RegionOfInterest                                          *region `json:",omitempty"`
+	Verification                                              string
+	VerificationDetail                                        string `json:",omitempty"`
+}
+
+// region is a closed outline in millimetres.
+type region struct {
+	StartPointX, StartPointY float64
+	RegionSegments           []struct{ X, Y float64 }
+}
+
+// UnitsInspected describes a part with the results of its frames. OverallResult is Passed only if inspection.MayPass
+// says yes and all results are PASS. CFX has no REVIEW: that is Failed and NotVerifiedYet.
+func UnitsInspected(source string, p inspection.Part, results []inspection.Result) Envelope {
+	u := unit{UnitIdentifier: p.Serial, Verification: notVerified}
+	verdict := p.Verdict
+	for _, r := range results { // they may be newer than p
+		verdict = inspection.Strictest(verdict, r.Effective.Verdict)
+		u.Inspections = append(u.Inspections, frameStep(r))
+	}
+	for _, r := range results {
+		if v := verification(r.Effective); v != notVerified && r.Effective.Verdict == verdict {
+			u.Verification = v
+		}
+	}
+	addStep := func(name, result, why string) {
+		u.Inspections = append(u.Inspections, step{
+			UniqueIdentifier: string(p.ID) + "/" + name, InspectionName: name, Result: result, Verification: notVerified, Error: why,
+		})
+	}
+	for _, view := range p.Missing() {
+		addStep(view, errored, "the view is missing")
+	}
+	u.OverallResult = testResult(verdict)
+	if may := inspection.MayPass(&p, inspection.InterlockTerms{}); !may.Yes && verdict == inspection.Pass {
+		if u.OverallResult = errored; p.Replaced {
+			u.OverallResult = aborted
+		}
+		addStep("interlock", u.OverallResult, may.Why)
+	}
+	body := unitsInspected{
+		TransactionID: guid("part/" + string(p.ID)), InspectionMethod: "AOI",
+		RecipeName: p.Recipe, RecipeRevision: strconv.Itoa(p.RecipeRevision), InspectedUnits: []unit{u},
+	}
+	body.SamplingInformation.SamplingMethod, body.Inspector.ActorType = "NoSampling", "Robot"
+	// With the result: a database that went back in time may give a revision out again.
+	id := fmt.Sprintf("%s.%d.%s", p.ID, p.Revision, u.OverallResult)
+	return envelope("CFX.Production.TestAndInspection.UnitsInspected", source, id, body)
+}
+
+func testResult(v inspection.Verdict) string {
+	switch v {
+	case inspection.Pass:
+		return passed
+	case inspection.Fail, inspection.Review:
+		return failed
+	default:
+		return errored
+	}
+}
+
+func verification(e inspection.Effect) string {
+	switch {
+	case e.Source == inspection.SourceOperator && e.Verdict == inspection.Pass:
+		return rejected
+	case e.Source == inspection.SourceOperator && e.Verdict == inspection.Fail:
+		return confirmed
+	}
+	return notVerified
+}
+
+func frameStep(r inspection.Result) step {
+	s := step{
+		UniqueIdentifier: string(r.ID), InspectionName: cmp.Or(r.Frame.View, "image"),
+		InspectionStartTime: r.Received.UTC(), InspectionEndTime: r.Recorded.UTC(),
+		Result: testResult(r.Effective.Verdict), Verification: verification(r.Effective), Comments: r.Effective.Verdict.String(),
+	}
+	if s.Result == errored {
+		s.Error = string(r.Effective.Reason)
+	}
+	dispositions := inspection.ActiveDispositions(r.Dispositions)
+	for i, j := range r.Judgements {
+		for _, d := range j.Defects {
+			if found := modelDefect(r.ID, i, d, dispositions); d.Called && j.Role != inspection.RoleShadow || found.Verification == confirmed {
+				s.DefectsFound = append(s.DefectsFound, found)
+			}
+		}
+	}
+	for _, d := range dispositions {
+		if d.Kind == inspection.Escape && s.Result != passed {
+			s.DefectsFound = append(s.DefectsFound, defect{
+				UniqueIdentifier: string(r.ID) + "/" + d.ID, DefectCode: cmp.Or(d.Code, d.Class, "escape"), DefectCategory: d.Class,
+				Description: "found by an operator", Verification: confirmed,
+			})
+		}
+	}
+	return s
+}
+
+func modelDefect(id inspection.ResultID, judgement int, d inspection.Defect, dispositions []inspection.Disposition) defect {
+	found := defect{
+		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, judgement, d.ID), DefectCode: cmp.Or(d.Code, d.Class), DefectCategory: d.Class,
+		Description:  fmt.Sprintf("score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)", d.Score, d.Box.X1, d.Box.Y1, d.Box.X2, d.Box.Y2),
+		Verification: notVerified,
+	}
+	if d.Region != "" {
+		found.Description += ", region " + d.Region
+	}
+	if b := d.BoxMM; b != nil {
+		found.RegionOfInterest = &region{b.X1, b.Y1, []struct{ X, Y float64 }{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}}}
+	}
+	for _, by := range dispositions { // the last one decides
+		switch mine := by.Judgement == judgement && by.DefectID == d.ID; {
+		case by.Kind == inspection.JudgedGood, mine && by.Kind == inspection.FalseCall:
+			found.Verification, found.VerificationDetail = rejected, by.Code
+		case mine && by.Kind == inspection.RealDefect:
+			found.Verification, found.VerificationDetail = confirmed, by.Code
+		}
+	}
+	return found
+}

@@ -1,0 +1,52 @@
+package cfx
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestOnlyAPartThatMayPassIsPassed(t *testing.T) {
+	type part = inspection.Part
+	for name, c := range map[string]struct {
+		verdict, frame inspection.Verdict
+		change         func(*part)
+		want           string
+	}{
+		"pass":            {inspection.Pass, inspection.Pass, nil, "Passed"},
+		"fail":            {inspection.Fail, inspection.Fail, nil, "Failed"},
+		"review":          {inspection.Review, inspection.Review, nil, "Failed"},
+		"undetermined":    {inspection.Undetermined, inspection.Undetermined, nil, "Error"},
+		"failed since":    {inspection.Pass, inspection.Fail, nil, "Failed"},
+		"replaced":        {inspection.Pass, inspection.Pass, func(p *part) { p.Replaced = true }, "Aborted"},
+		"serial in doubt": {inspection.Pass, inspection.Pass, func(p *part) { p.SerialInDoubt = true }, "Error"},
+		"missing view":    {inspection.Pass, inspection.Pass, func(p *part) { p.Add(inspection.PartSpec{Views: []string{"b"}}, "", inspection.Pass) }, "Error"},
+	} {
+		var p part
+		if p.Add(inspection.PartSpec{}, "", c.verdict); c.change != nil {
+			c.change(&p)
+		}
+		u := UnitsInspected("", p, []inspection.Result{{Effective: inspection.Effect{Verdict: c.frame}}}).MessageBody.(unitsInspected).InspectedUnits[0]
+		if u.OverallResult != c.want || u.Inspections[len(u.Inspections)-1].Result != c.want || u.Verification != "NotVerifiedYet" {
+			t.Errorf("%s: got %+v, want %s", name, u, c.want)
+		}
+	}
+}
+
+func TestDefectsCarryTheirDispositions(t *testing.T) {
+	called := []inspection.Defect{{ID: 1, Called: true}, {ID: 2, Called: true}, {ID: 3, Called: true}, {ID: 4}}
+	var got []string
+	for _, d := range frameStep(inspection.Result{
+		Judgements: []inspection.Judgement{{Defects: called}, {Role: inspection.RoleShadow, Defects: called}},
+		Dispositions: []inspection.Disposition{
+			{ID: "a", Kind: inspection.FalseCall, DefectID: 1}, {ID: "b", Kind: inspection.RealDefect, DefectID: 2},
+			{ID: "c", Kind: inspection.FalseCall, DefectID: 3}, {ID: "d", Kind: inspection.Withdrawn, Of: "c"}, {ID: "e", Kind: inspection.Escape},
+		},
+	}).DefectsFound {
+		got = append(got, d.Verification)
+	}
+	if want := []string{"DefectRejected", "DefectConfirmed", "NotVerifiedYet", "DefectConfirmed"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

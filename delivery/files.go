@@ -1,0 +1,91 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	perLot  = "lot"
+	perHour = "hour"
+	// checkFolderEvery is the pause between checks of a folder, in units of Subscription.Pause.
+	checkFolderEvery = 10
+)
+
+// Files is a folder that receives one file for each lot or hour, and further numbered ones for later changes.
+type Files struct {
+	Subscription
+	Folder string // never created: it may be on a share that is not mounted
+	Format string // "csv" or "ndjson"; empty means csv
+	Per    string // "lot" or "hour"; empty means lot
+	// Quiet is the time from a lot's last event, or from the end of an hour, until its file is written. 0 means 10
+	// minutes for lots, and 1 minute for hours.
+	Quiet time.Duration
+}
+
+func (f Files) open(Node, Store) (receiver, error) {
+	f.Format, f.Per = cmp.Or(f.Format, formatCSV), cmp.Or(f.Per, perLot)
+	if f.Per == perHour {
+		f.Quiet = cmp.Or(f.Quiet, time.Minute)
+	}
+	f.Quiet = cmp.Or(f.Quiet, 10*time.Minute)
+	path, err := filepath.Abs(f.Folder)
+	switch {
+	case f.Folder == "":
+		err = errors.New("it has no folder: name one that exists")
+	case f.Format != formatCSV && f.Format != formatNDJSON:
+		err = fmt.Errorf("format %q is unknown: write csv or ndjson", f.Format)
+	case f.Per != perLot && f.Per != perHour:
+		err = fmt.Errorf("per %q is unknown: write lot or hour", f.Per)
+	case f.Quiet < 0 || f.Quiet > maxBatchAge:
+		err = fmt.Errorf("quiet is %v: choose a time up to %v", f.Quiet, maxBatchAge)
+	}
+	if err != nil {
+		return receiver{}, fmt.Errorf("%w: folder %s: %w", inspection.ErrInvalid, f.Name, err)
+	}
+	return receiver{
+		Subscription: f.Subscription, kind: "folder", address: "file:" + path,
+		target: fmt.Sprintln(path, f.Format, f.Per), sink: &fileSink{Files: f, dir: newFolder(path)},
+	}, nil
+}
+
+type fileSink struct {
+	Files
+	dir *folder
+}
+
+// run checks the folder, so that a wrong path is reported before the first lot ends.
+func (s *fileSink) run(ctx context.Context, report func(error)) {
+	var swept time.Time
+	for ; ctx.Err() == nil; pause(ctx, checkFolderEvery*s.retryPause()) {
+		report(s.dir.use(ctx, func(context.Context) error {
+			if time.Since(swept) > staleAfter {
+				s.dir.sweep()
+				swept = time.Now()
+			}
+			return nil
+		}))
+	}
+}
+
+// sendAlarm writes one file for each event, at once. They have a folder of their own, because their columns differ.
+func (s *fileSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
+	return s.dir.use(ctx, func(context.Context) error {
+		if err := os.Mkdir(filepath.Join(s.dir.path, "alarms"), 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		return s.dir.write(
+			func(w io.Writer) error { return writeAlarm(w, s.Format, a) },
+			func(_ string, atLeast int) (int, error) { return atLeast, nil },
+			filepath.Join("alarms", a.At().UTC().Format("20060102T150405.000Z-")+fileStem(a.ID)+"."+a.State()), s.Format)
+	})
+}

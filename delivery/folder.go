@@ -1,0 +1,228 @@
+package delivery
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	tempPrefix, tempSuffix = ".assay-", ".tmp"
+	// staleAfter is the age at which a temporary file is taken for the remains of a crash, not another node's work.
+	staleAfter = 24 * time.Hour
+	// hungAfter is how long a folder may make no progress.
+	hungAfter = time.Minute
+)
+
+var errFolderHung = errors.New("the folder does not respond: check its file server")
+
+// folder writes whole files into a directory that may be full, unmounted or hung.
+type folder struct {
+	path          string
+	fstab, mounts string       // paths of the mount tables
+	writes        atomic.Int64 // shows that a long write makes progress
+
+	busy       chan struct{} // held during use, so that a hung share blocks only one thread
+	mountPoint string        // the deepest one that the folder was seen on
+}
+
+func newFolder(path string) *folder {
+	return &folder{path: path, fstab: "/etc/fstab", mounts: "/proc/self/mounts", busy: make(chan struct{}, 1)}
+}
+
+// use checks the folder and calls work. System calls on a hung share cannot be interrupted, so work may outlive a call
+// that fails.
+func (f *folder) use(ctx context.Context, work func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	done := make(chan error, 1)
+	for acquire := f.busy; ; {
+		writes := f.writes.Load()
+		select {
+		case acquire <- struct{}{}:
+			acquire = nil
+			go func() {
+				defer func() { <-f.busy }()
+				done <- inspection.Guard(func() error {
+					if err := f.check(); err != nil {
+						return err
+					}
+					return work(ctx)
+				})
+			}()
+		case err := <-done:
+			return f.explain(err)
+		case <-time.After(hungAfter):
+			if writes == f.writes.Load() {
+				return errFolderHung
+			}
+		case <-ctx.Done():
+			if acquire == nil {
+				select { // let it remove its temporary file
+				case err := <-done:
+					return f.explain(err)
+				case <-time.After(5 * time.Second):
+				}
+			}
+			return ctx.Err()
+		}
+	}
+}
+
+// explain drops file names from an error: the right to read the status does not include lots.
+func (f *folder) explain(err error) error {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && !errors.Is(err, inspection.ErrNotReady) {
+		return fmt.Errorf("cannot write to %s: %w: check that it exists, is mounted and writable, and has free space", f.path, errno)
+	}
+	return err
+}
+
+// check refuses the directory that an unmounted share leaves behind: nobody would find files there.
+func (f *folder) check() error {
+	path, err := filepath.EvalSymlinks(f.path)
+	if err != nil {
+		return err
+	}
+	now := mountPointOf(path, f.mounts)
+	for _, want := range []string{f.mountPoint, mountPointOf(path, f.fstab)} {
+		if now != "" && len(want) > len(now) && within(path, want) {
+			return fmt.Errorf("%s is not mounted: mount it, or remove it from /etc/fstab and restart the node", want)
+		}
+	}
+	f.mountPoint = now
+	return nil
+}
+
+func within(path, dir string) bool {
+	return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
+}
+
+// mountPointOf returns the deepest mount point above path in a table like /etc/fstab; empty if there is none.
+func mountPointOf(path, table string) (deepest string) {
+	text, _ := os.ReadFile(table) // a system without the table has nothing to check
+	for line := range strings.Lines(string(text)) {
+		if columns := strings.Fields(line); len(columns) > 1 && !strings.HasPrefix(columns[0], "#") {
+			if dir := filepath.Clean(strings.ReplaceAll(columns[1], `\040`, " ")); within(path, dir) && len(dir) > len(deepest) {
+				deepest = dir
+			}
+		}
+	}
+	return deepest
+}
+
+// sweep removes stale temporary files. One that stays does no harm.
+func (f *folder) sweep() {
+	entries, _ := os.ReadDir(f.path)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), tempPrefix) && strings.HasSuffix(e.Name(), tempSuffix) {
+			if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > staleAfter {
+				_ = os.Remove(filepath.Join(f.path, e.Name()))
+			}
+		}
+	}
+}
+
+// write makes STEM.EXT, or STEM.N.EXT for a number above 1, from a synced temporary file. It replaces no file: one with
+// the same content counts as written, and for any other it asks reserve for a higher number.
+func (f *folder) write(content func(io.Writer) error, reserve func(digest string, atLeast int) (int, error), stem, ext string) error {
+	temp := filepath.Join(f.path, fmt.Sprintf("%s%016x%s", tempPrefix, rand.Uint64(), tempSuffix))
+	defer func() { _ = os.Remove(temp) }()
+	digest, err := f.writeTemp(temp, content)
+	if err != nil {
+		return err
+	}
+	for number := 1; ; number++ {
+		if number, err = reserve(digest, number); err != nil {
+			return err
+		}
+		name := filepath.Join(f.path, stem+"."+ext)
+		if number > 1 {
+			name = filepath.Join(f.path, fmt.Sprintf("%s.%d.%s", stem, number, ext))
+		}
+		if err = renameNew(temp, name); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		if err == nil || fileDigest(name) == digest {
+			return syncDir(filepath.Dir(name))
+		}
+	}
+}
+
+func (f *folder) writeTemp(name string, content func(io.Writer) error) (digest string, err error) {
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666) // the reader is another user
+	if err != nil {
+		return "", err
+	}
+	hash := sha256.New()
+	w := bufio.NewWriterSize(io.MultiWriter(file, hash, writeCounter{&f.writes}), 64<<10)
+	err = cmp.Or(content(w), w.Flush(), file.Sync(), file.Close())
+	return fmt.Sprintf("%x", hash.Sum(nil)), err
+}
+
+type writeCounter struct{ *atomic.Int64 }
+
+func (c writeCounter) Write(b []byte) (int, error) {
+	c.Add(1)
+	return len(b), nil
+}
+
+// fileDigest returns the SHA-256 of a file; empty if it cannot be read.
+func fileDigest(name string) string {
+	file, err := os.Open(name)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	hash := sha256.New()
+	if _, err := io.Copy(hash, file); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil))
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if errors.Is(err, fs.ErrPermission) { // a drop folder may be write-only
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := dir.Sync(); !unsupported(err) { // some shares cannot sync a directory
+		return err
+	}
+	return nil
+}
+
+func unsupported(err error) bool {
+	return errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
+}
+
+// renameNew gives a file a name that is not in use, or returns fs.ErrExist. The old name may remain.
+func renameNew(from, to string) error {
+	if err := renameNoReplace(from, to); !unsupported(err) {
+		return err
+	}
+	if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrExist) { // NFS has only this atomic way
+		return err
+	}
+	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, fs.ErrExist)
+	}
+	return os.Rename(from, to)
+}

@@ -1,0 +1,177 @@
+// Package mosquitto runs a throw-away MQTT broker on loopback, and subscribes to it, for demos and tests.
+package mosquitto
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/eclipse/paho.golang/autopaho"
+	"github.com/eclipse/paho.golang/paho"
+)
+
+// ErrNotInstalled says that the program was not found.
+var ErrNotInstalled = errors.New("mosquitto is not installed: run scripts/setup.sh mqtt, or name the program in ASSAY_MOSQUITTO")
+
+// Broker is a mosquitto process with persistence. It is not safe for concurrent use.
+type Broker struct {
+	program, dir, addr string
+	process            *os.Process
+	exited             chan struct{}
+}
+
+// Start runs a broker with its files in dir, and waits until it listens. conf are further lines of mosquitto.conf.
+// Anonymous clients are allowed unless they say otherwise. Stop must be called.
+func Start(ctx context.Context, dir string, conf ...string) (*Broker, error) {
+	b := &Broker{dir: dir}
+	for _, name := range []string{"/usr/sbin/mosquitto", "mosquitto", os.Getenv("ASSAY_MOSQUITTO")} {
+		if path, err := exec.LookPath(name); err == nil {
+			b.program = path
+		}
+	}
+	if b.program == "" {
+		return nil, ErrNotInstalled
+	}
+	port, err := freePort()
+	if err != nil {
+		return nil, err
+	}
+	b.addr = "127.0.0.1:" + port
+	lines := append([]string{
+		"user root", // else root's broker changes to a user that cannot write to dir; ignored for others
+		"persistence true", "set_tcp_nodelay true", "listener " + port + " 127.0.0.1", "allow_anonymous true",
+	}, conf...)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(filepath.Join(dir, "mosquitto.conf"), []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+		return nil, err
+	}
+	return b, b.Restart(ctx)
+}
+
+// freePort looks below the ephemeral range, so that no client takes the port while the broker restarts.
+func freePort() (port string, err error) {
+	for range 100 {
+		port = strconv.Itoa(10000 + rand.N(10000))
+		var lis net.Listener
+		if lis, err = net.Listen("tcp", "127.0.0.1:"+port); err == nil {
+			return port, lis.Close()
+		}
+	}
+	return "", err
+}
+
+// URL returns mqtt://HOST:PORT.
+func (b *Broker) URL() string { return "mqtt://" + b.addr }
+
+// Restart starts a stopped broker again, on the same port.
+func (b *Broker) Restart(ctx context.Context) error {
+	var output bytes.Buffer
+	cmd := exec.Command(b.program, "-c", "mosquitto.conf")
+	cmd.Dir, cmd.Stderr = b.dir, &output
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	exited := make(chan struct{})
+	b.process, b.exited = cmd.Process, exited
+	go func() {
+		_ = cmd.Wait() // its output says more
+		close(exited)
+	}()
+	for {
+		if conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.addr); err == nil {
+			return conn.Close()
+		}
+		select {
+		case <-exited:
+			return fmt.Errorf("mosquitto did not start: %s", &output)
+		case <-ctx.Done():
+			b.Kill()
+			return ctx.Err()
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+}
+
+// Stop ends the broker with SIGTERM, so it saves its sessions. It may be called again.
+func (b *Broker) Stop() {
+	// Repeated, because a broker that has only begun to listen may miss the signal.
+	for b.process.Signal(syscall.SIGTERM) == nil {
+		select {
+		case <-b.exited:
+		case <-time.After(time.Second):
+		}
+	}
+	b.Kill()
+}
+
+// Kill ends the broker with SIGKILL, so it loses what it has not saved.
+func (b *Broker) Kill() {
+	_ = b.process.Kill() // it may have ended
+	<-b.exited
+}
+
+// Subscribe passes the messages of a topic filter to take, one at a time, until stop is called or ctx ends. It returns
+// once it has subscribed. It uses QoS 1 and a persistent session, and reconnects.
+func Subscribe(ctx context.Context, broker, filter string, take func(topic string, payload []byte)) (stop func(), err error) {
+	u, err := url.Parse(broker)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	subscribed := make(chan error, 1)
+	var subscribing sync.WaitGroup
+	cfg := autopaho.ClientConfig{
+		ServerUrls: []*url.URL{u}, SessionExpiryInterval: 3600, ReconnectBackoff: autopaho.NewConstantBackoff(50 * time.Millisecond),
+		AttemptConnection: func(ctx context.Context, _ autopaho.ClientConfig, u *url.URL) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", u.Host) // without the environment's proxy
+		},
+		OnConnectionUp: func(m *autopaho.ConnectionManager, _ *paho.Connack) {
+			subscribing.Go(func() {
+				_, err := m.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: filter, QoS: 1}}})
+				select {
+				case subscribed <- err:
+				default:
+				}
+			})
+		},
+	}
+	cfg.ClientID, cfg.PacketTimeout = fmt.Sprint("subscriber-", rand.Uint32()), time.Minute
+	cfg.OnPublishReceived = append(cfg.OnPublishReceived, func(r paho.PublishReceived) (bool, error) {
+		take(r.Packet.Topic, r.Packet.Payload)
+		return true, nil
+	})
+	m, err := autopaho.NewConnection(ctx, cfg)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	stop = func() {
+		cancel()
+		<-m.Done()
+		subscribing.Wait()
+	}
+	select {
+	case err = <-subscribed:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err != nil {
+		stop()
+		return nil, fmt.Errorf("subscribe to %s: %w", filter, err)
+	}
+	return stop, nil
+}

@@ -1,0 +1,74 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// maxBackoffSteps keeps the pauses of an ordered feed within 8 units: a single attempt is no load on the receiver.
+const maxBackoffSteps = 4
+
+// link chains a message to the one before it. Both fields are cursors of GET /v1/parts?after=. They name the store's
+// history too, because a database that went back in time gives revisions out again. A part that is sent out of turn has
+// the zero link.
+type link struct {
+	Cursor   string `json:"cursor"`
+	Previous string `json:"previous"` // empty for the first message, and the first of a replay
+}
+
+// refusalError is a failure that concerns one part and must not hold up the others.
+type refusalError struct{ error }
+
+func isRefusal(err error) bool { return errors.As(err, new(refusalError)) }
+
+// sequence sends parts one after another, in event order. Its checkpoint is the link.Cursor of the last one.
+type sequence struct {
+	*consumer
+	failures int // in a row
+}
+
+func (s *sequence) step(ctx context.Context, wait time.Duration) error {
+	at := s.state()
+	parts, next, err := s.nextParts(ctx, at.Cursor, wait)
+	if err != nil {
+		return err
+	}
+	previous := at.Checkpoint
+	for _, p := range parts {
+		cursor, err := s.store.ChangeCursor(ctx, p.Event)
+		if err != nil {
+			return err
+		}
+		s.sending.Lock()
+		err = s.send(ctx, p, link{Cursor: cursor, Previous: previous})
+		s.sending.Unlock()
+		switch {
+		case err == nil:
+			s.failures = 0
+		case isRefusal(err): // it keeps its place in the chain, so that subscribers see the gap
+			if s.failures++; s.failures >= minFailures {
+				s.recordFailure(ctx, err)
+			}
+			if err := s.setAside(ctx, p, err); err != nil {
+				return err
+			}
+		default: // the page is read again afterwards: a verdict may change during the outage
+			s.failures++
+			return s.waitToRetry(ctx, s.failures, err)
+		}
+		previous = cursor
+		s.advance(p.Event, previous)
+	}
+	s.advance(next, previous)
+	return nil
+}
+
+// waitToRetry pauses an ordered feed after a failure, and reports one that lasts.
+func (c *consumer) waitToRetry(ctx context.Context, failures int, why error) error {
+	if failures >= minFailures && ctx.Err() == nil {
+		c.recordFailure(ctx, why)
+	}
+	pause(ctx, c.backoff(min(failures, maxBackoffSteps)))
+	return ctx.Err()
+}
