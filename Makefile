@@ -111,6 +111,10 @@ bench-cluster: setup ## Measure how four nodes share their work (BENCH=C1,C2, BE
 bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time, four writers, interlock, lists; 1 minute
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkRecord$$' -benchtime 1x
 
+.PHONY: bench-scale
+bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 3 GB in build/scale; 5 minutes
+	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x
+
 .PHONY: bench-peers
 bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoML (BENCH_PEERS=mosec, BENCH_QUICK=1), 6 minutes
 	@scripts/bench-peers.sh

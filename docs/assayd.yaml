@@ -212,6 +212,14 @@ parts:
   # camera replaces an earlier FAIL of another.
   shared_stations: []
 
+# Shifts, for the statistics and the line view.
+stats:
+  # The plant's time zone, such as Asia/Shanghai, the same on every node. Empty: the host's.
+  time_zone: ""
+  # When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty:
+  # one shift from midnight.
+  shifts: [06:00, 14:00, 22:00]
+
 # Notifications about parts.
 delivery:
   # Receivers that get a POST for each part: [{name: mes, url: "http://127.0.0.1:9000/parts", secret_file:

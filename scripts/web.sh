@@ -44,6 +44,6 @@ case "${1:-}" in
     # Without such a font Chinese is a row of boxes.
     [ -n "$(fc-list :lang=zh)" ] || { echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2; exit 1; }
     scripts/build.sh
-    (cd review && REVIEW_PICTURES=../docs/review npm run --silent e2e -- pictures) ;;
+    (cd review && REVIEW_PICTURES=../docs/review npm run --silent e2e -- pictures stats) ;;
   *) echo "usage: web.sh [test|e2e [NAME]|pictures]" >&2; exit 2 ;;
 esac

@@ -77,6 +77,7 @@ func openGuarded(t *testing.T) *guarded {
 	g.testServer = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
 		d.Products = noProducts{}
+		d.Statistics = echoedSums{}
 	})
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(g.keeper.Trust())

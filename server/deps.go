@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/arming"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/server/cameras"
 )
 
@@ -221,6 +222,8 @@ type Deps struct {
 	Releases     Releases // nil: no part is ever held
 	JobOrders    JobOrders
 	Images       Images
+	Statistics   Statistics // may be nil
+	Calendar     stats.Calendar
 	Status       Status
 	Cluster      Cluster // a standalone node is a cluster of one
 	Access       Access

@@ -35,6 +35,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
 	mux.Handle("POST /v1/results/{id}/dispositions", withBody(s, "operator and words", s.handleDispose))
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) { s.writeMessage(w, r, s.members(r.Context())) })
+	mux.HandleFunc("GET /v1/stats", s.handleStats)
 	s.routeSessions(mux)
 	s.routeParts(mux)
 	s.routeAlarms(mux)

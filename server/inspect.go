@@ -222,6 +222,9 @@ func (st *stream) inspect(job inspection.Job, refused error) (inspection.Answer,
 	answer, err := st.srv.deps.Desk.Inspect(st.ctx, job)
 	switch {
 	case err == nil:
+		if sums := st.srv.deps.Statistics; sums != nil {
+			sums.Answered(job, answer)
+		}
 		return answer, true
 	case st.ctx.Err() != nil:
 		return inspection.Answer{}, false

@@ -44,7 +44,7 @@ var rules = ruleTable{
 		"/assay.v1.PartService/MayPass",
 		"GET /v1/results", "GET /v1/results/{id}", "GET /v1/results/{id}/image", "GET /v1/results/{id}/heatmap",
 		"GET /v1/results/{id}/view", "GET /v1/results/{id}/tiles/{level}/{place}",
-		"GET /v1/parts", "GET /v1/parts/{id}", "GET /v1/interlock",
+		"GET /v1/parts", "GET /v1/parts/{id}", "GET /v1/interlock", "GET /v1/stats",
 	},
 	{access.Read, ofNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
 	{access.Read, shared}: {

@@ -111,6 +111,7 @@ func (t *tx) addPartDispositions(rs []*row, revision uint64, dispositions []insp
 // addDispositions adds dispositions to a fully loaded result and updates its effective verdict. They must be based on
 // revision.
 func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.Disposition, now time.Time) error {
+	t.sums.trackResult(r)
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
 	for _, d := range dispositions {

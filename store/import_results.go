@@ -25,6 +25,7 @@ func (im *importer) frame(t *tx, theirs *row) (*row, error) {
 	r.Image.Node = t.w.holder
 	if n != 0 {
 		im.Results++
+		t.sums.trackResult(r)
 		return r, im.evidence(t, r, theirs, true)
 	}
 	im.Known++

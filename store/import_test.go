@@ -44,6 +44,7 @@ func importTwice(t *testing.T, s *store.Store, dirs ...string) store.ImportRepor
 	}
 	wantNumber(t, s, revision, "revision FROM changes")
 	wantNumber(t, s, 0, "CAST(sum(results) AS BIGINT) - (SELECT count(*) FROM results) FROM tallies")
+	wantRecount(t.Context(), t, s, "")
 	return report
 }
 

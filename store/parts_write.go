@@ -18,13 +18,15 @@ type partRow struct {
 	earliest     time.Time          // receipt of its frames; Part.First is that of the one that was recorded first
 	deadline     inspection.Instant // from when on no more views are waited for
 	supersededBy int64              // n of a run that surely is a later measurement; 0: none is
+	overruled    int64              // see stats.CountPart; only flushSums writes it
+	stored       partCount          // what it counted as when it was read
 	inspection.Part
 }
 
 // partColumns are read by scanPart, in this order.
 const partColumns = `p.n, (SELECT id FROM results WHERE n = p.n) AS id, p.line, p.station, p.serial, p.run_id, p.run, p.lot, p.work_order,
 	p.product, p.recipe, p.recipe_revision, p.other_recipe, p.verdict, p.complete, p.closed, p.replaced, p.asked, p.views, p.began, p.first,
-	p.last, p.until, p.revision, p.event, p.run_order, p.deadline, p.superseded_by, p.serial_in_doubt`
+	p.last, p.until, p.revision, p.event, p.run_order, p.deadline, p.superseded_by, p.serial_in_doubt, p.overruled`
 
 func scanPart(rows *sql.Rows) (*partRow, error) {
 	var p partRow
@@ -32,12 +34,13 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 	if err := rows.Scan(&p.n, &p.ID, &p.Line, &p.Station, &p.Serial, &p.RunID, &p.Run, &p.Lot, &p.WorkOrder, &p.Product, &p.Recipe,
 		&p.RecipeRevision, &p.OtherRecipe, textColumn{&p.Verdict}, &p.Complete, &p.Closed, &p.Replaced, jsonColumn{&p.Asked}, jsonColumn{&views},
 		timeColumn{&p.First}, timeColumn{&p.earliest}, timeColumn{&p.Last}, timeColumn{&p.Until}, &p.Revision, &p.Event,
-		jsonColumn{&p.Order}, &p.deadline, &p.supersededBy, &p.SerialInDoubt); err != nil {
+		jsonColumn{&p.Order}, &p.deadline, &p.supersededBy, &p.SerialInDoubt, &p.overruled); err != nil {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
 	for _, v := range views {
 		p.Views = append(p.Views, inspection.ViewTally{View: v.View, Frames: v.Frames})
 	}
+	p.stored = p.count()
 	return &p, nil
 }
 
@@ -191,6 +194,7 @@ var insertPart = insertInto("parts", "n, line, station, serial, run_id, run, lot
 
 // writePart writes a part under a revision. before is its previous state.
 func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
+	t.sums.trackPart(p)
 	t.invalidatePart(p)
 	p.Revision = revision
 	t.noteStopped(&p.Part, &before)

@@ -36,11 +36,12 @@ export async function startBrowser(): Promise<Browser> {
 /** The environment of a node that does not measure its model at the start, which takes seconds. */
 export const unmeasured: NodeJS.ProcessEnv = { ...process.env, ASSAYD_INFERENCE__MEASURE: '0' }
 
-export async function startDemo(boards: number, env = unmeasured): Promise<Demo> {
+/** A faulty line stops after its boards. The other goes on, with a simulated operator. */
+export async function startDemo(boards: number, env = unmeasured, faulty = true): Promise<Demo> {
   if (!existsSync('../bin/assay')) throw new Error('bin/assay is missing: run scripts/build.sh')
   const browser = await startBrowser()
   const dir = mkdtempSync(join(tmpdir(), 'assay-page-'))
-  const demo = spawn('../bin/assay', ['demo', '--faulty', '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { env, stdio: ['ignore', 'pipe', 'pipe'] })
+  const demo = spawn('../bin/assay', ['demo', `--faulty=${faulty}`, '--dir', dir, '--boards', `${boards}`, '--stay', '86400'], { env, stdio: ['ignore', 'pipe', 'pipe'] })
   let said = ''
   const address = await new Promise<string>((found, failed) => {
     demo.stderr.on('data', (more: Buffer) => { said += more.toString() })

@@ -1,5 +1,6 @@
 // The views and dialogs that the top bar offers beside the review lists. Each lives in a folder of its own.
 import type { ComponentType } from 'react'
+import { Line } from './line/Line.tsx'
 import type { Me } from './node.ts'
 import type { Route } from './route.ts'
 import type { Language } from './text.ts'
@@ -16,6 +17,7 @@ export interface View extends Entry { Component: ComponentType<ViewProps> }
 export interface Action extends Entry { Icon: ComponentType<{ size?: number }>; Component: ComponentType<ViewProps & { onClose(): void }> }
 
 export const views: View[] = [
+  { name: 'line', title: { en: 'Line', zh: '产线' }, Component: Line },
 ]
 
 export const actions: Action[] = [

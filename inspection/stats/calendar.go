@@ -1,0 +1,105 @@
+package stats
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Step is the time that one stored sum covers. The hours of every time zone begin on a multiple of it.
+const Step = 15 * time.Minute
+
+// Calendar knows a plant's time zone and shifts. The zero value is UTC with one shift a day.
+type Calendar struct {
+	zone   *time.Location
+	shifts []time.Duration // their starts on the wall clock, ascending
+}
+
+// NewCalendar takes an IANA zone (empty: the host's) and the start of each shift as HH:MM (none: midnight).
+func NewCalendar(zone string, shifts []string) (c Calendar, err error) {
+	if c.zone, err = time.LoadLocation(cmp.Or(zone, "Local")); err != nil {
+		return c, fmt.Errorf("time_zone %q is unknown: give a name such as Asia/Shanghai", zone)
+	}
+	for _, s := range shifts {
+		t, err := time.Parse("15:04", s)
+		start := time.Duration(t.Hour()*60+t.Minute()) * time.Minute
+		if err != nil || start%Step != 0 {
+			return c, fmt.Errorf("shifts has %q, which is no quarter hour: write it like 06:00 or 21:45", s)
+		}
+		c.shifts = append(c.shifts, start)
+	}
+	slices.Sort(c.shifts)
+	return c, nil
+}
+
+func (c Calendar) local(t time.Time) time.Time { return t.In(cmp.Or(c.zone, time.UTC)) }
+
+// wall returns the reading of the plant's clock at t, as a time in UTC.
+func (c Calendar) wall(t time.Time) time.Time {
+	_, offset := c.local(t).Zone()
+	return t.UTC().Add(time.Duration(offset) * time.Second)
+}
+
+// reaches returns when the plant's clock first shows a reading or a later one. time.Date leaves open what becomes of a
+// reading that daylight saving skips or repeats.
+func (c Calendar) reaches(reading time.Time) time.Time {
+	t := reading.Add(-15 * time.Hour) // no zone is further ahead
+	for c.wall(t).Before(reading) {
+		t = t.Add(Step)
+	}
+	return c.local(t)
+}
+
+// span returns the last of the daily starts up to t, and the next one.
+func (c Calendar) span(t time.Time, starts []time.Duration) (from, to time.Time) {
+	if len(starts) == 0 {
+		starts = []time.Duration{0}
+	}
+	for day := c.wall(t).Truncate(24*time.Hour).AddDate(0, 0, -1); ; day = day.AddDate(0, 0, 1) {
+		for _, start := range starts {
+			if from, to = to, c.reaches(day.Add(start)); to.After(t) {
+				return from, to
+			}
+		}
+	}
+}
+
+// Period returns the bounds of the shift, day or week at now; a week is the last seven days, today included. The
+// prefix "last_" selects the period before. Any other name is ErrInvalid.
+func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err error) {
+	unit, last := strings.CutPrefix(name, "last_")
+	switch unit {
+	case "shift":
+		from, to = c.span(now, c.shifts)
+	case "day":
+		from, to = c.span(now, nil)
+	case "week":
+		from, to = c.span(now, nil)
+		from = c.reaches(c.wall(from).Truncate(24*time.Hour).AddDate(0, 0, -6))
+	default:
+		return from, to, fmt.Errorf("%w: period %q: use shift, day, week, last_shift, last_day or last_week", inspection.ErrInvalid, name)
+	}
+	if last {
+		return c.Period(unit, from.Add(-Step))
+	}
+	return from, to, nil
+}
+
+// hour returns the bounds of the plant's hour around a step. An hour that daylight saving repeats is two hours.
+func (c Calendar) hour(step time.Time) (from, to time.Time) {
+	reading := c.wall(step)
+	within := func(t time.Time) bool {
+		return c.wall(t).Hour() == reading.Hour() && c.wall(t).Sub(reading) == t.Sub(step)
+	}
+	for from = step; within(from.Add(-Step)); {
+		from = from.Add(-Step)
+	}
+	for to = step; within(to); {
+		to = to.Add(Step)
+	}
+	return from, to
+}

@@ -1,0 +1,187 @@
+package stats
+
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Verdicts counts parts by their current verdict.
+type Verdicts struct {
+	Pass         int64 `json:"pass"`
+	Review       int64 `json:"review"`
+	Fail         int64 `json:"fail"`
+	Undetermined int64 `json:"undetermined"`
+}
+
+// Total returns the number of parts, the undecided ones included.
+func (v Verdicts) Total() int64 { return v.Pass + v.Review + v.Fail + v.Undetermined }
+
+// Parts counts runs that are complete or timed out. A serial counts at each station, and again when it is retested.
+type Parts struct {
+	Verdicts
+	FirstRuns int64 `json:"firstRuns"`
+	FirstPass int64 `json:"firstPass"` // first runs that are PASS and need no disposition for it
+	FirstGood int64 `json:"firstGood"` // first runs that are PASS, with or without a disposition
+	Escaped   int64 `json:"escaped"`   // runs that the model passed and an operator failed
+}
+
+// Counters returns the fields in a fixed order, which is that of their columns.
+func (p *Parts) Counters() []*int64 {
+	return []*int64{&p.Pass, &p.Review, &p.Fail, &p.Undetermined, &p.FirstRuns, &p.FirstPass, &p.FirstGood, &p.Escaped}
+}
+
+// Overruled returns 1 for a frame that is PASS only by its dispositions, -1 for one that only they keep from being
+// PASS, and otherwise 0.
+func Overruled(r *inspection.Result) int64 {
+	unreviewed := inspection.Effective(r.Judgements, r.Announced, nil)
+	return oneIf(r.Effective.Verdict == inspection.Pass) - oneIf(unreviewed.Verdict == inspection.Pass)
+}
+
+// CountPart returns what a part counts as. overruled is the sum of Overruled over its frames.
+func CountPart(p *inspection.Part, overruled int64) Parts {
+	if len(p.Views) == 0 || !p.Complete && !p.Closed {
+		return Parts{}
+	}
+	stopped := int64(p.Frames()) + overruled // frames that would not pass without dispositions
+	for _, v := range p.Views {
+		stopped -= int64(v.Frames[inspection.Pass])
+	}
+	is := func(v inspection.Verdict) int64 { return oneIf(p.Verdict == v) }
+	first, modelPassed := oneIf(p.Run == 1), oneIf(p.Complete && stopped == 0)
+	return Parts{
+		Verdicts:  Verdicts{is(inspection.Pass), is(inspection.Review), is(inspection.Fail), is(inspection.Undetermined)},
+		FirstRuns: first,
+		FirstPass: first * is(inspection.Pass) * modelPassed,
+		FirstGood: first * is(inspection.Pass),
+		Escaped:   is(inspection.Fail) * modelPassed,
+	}
+}
+
+func oneIf(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// Outcome is what review made of a defect. Of two outcomes of one called defect, the greater counts.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Undecided Outcome = iota
+	FalseCall
+	Real
+	Missed // an operator found it, and the model had not called it
+)
+
+// Outcomes counts defects. The called ones are all but Missed.
+type Outcomes struct {
+	Undecided  int64 `json:"undecided"`
+	FalseCalls int64 `json:"falseCalls"`
+	Real       int64 `json:"real"`
+	Missed     int64 `json:"missed"`
+}
+
+// Counters returns the fields, indexed by Outcome.
+func (o *Outcomes) Counters() []*int64 {
+	return []*int64{&o.Undecided, &o.FalseCalls, &o.Real, &o.Missed}
+}
+
+// Called returns the number of called defects.
+func (o *Outcomes) Called() int64 { return o.Undecided + o.FalseCalls + o.Real }
+
+// Defect is a called or missed defect of a frame.
+type Defect struct {
+	Class, Code string
+	Box         inspection.Box // zero: unknown
+	Outcome     Outcome
+}
+
+// sameDefect is the IoU from which two judgements of an image called the same defect.
+const sameDefect = 0.5
+
+// Defects returns the called and the missed defects of a result. One that several judgements found counts once.
+// Bulk decisions decide no defect.
+func Defects(r *inspection.Result) (all []Defect) {
+	ds := inspection.IndividualDispositions(r.Dispositions)
+	otherwise, since := frameOutcome(ds)
+	for i, j := range r.Judgements {
+		if j.Role == inspection.RoleShadow {
+			continue
+		}
+		known := len(all)
+		for _, d := range j.Defects {
+			if outcome := outcomeOf(ds[since:], i, d.ID); d.Called {
+				all = addOnce(all, known, Defect{d.Class, d.Code, d.Box, outcome})
+			} else if outcome == Real {
+				all = addOnce(all, known, Defect{d.Class, d.Code, d.Box, Missed})
+			}
+		}
+	}
+	for i := range all {
+		if all[i].Outcome == Undecided {
+			all[i].Outcome = otherwise
+		}
+	}
+	for _, d := range ds[since:] {
+		if d.Kind == inspection.Escape {
+			all = append(all, Defect{d.Class, d.Code, d.Box, Missed})
+		}
+	}
+	return all
+}
+
+// frameOutcome returns what the last whole-frame disposition makes of defects without one of their own, and the index
+// of the first disposition that it does not cancel. See inspection.Effective.
+func frameOutcome(ds []inspection.Disposition) (o Outcome, since int) {
+	for i, d := range slices.Backward(ds) {
+		switch {
+		case d.Kind == inspection.JudgedGood:
+			return FalseCall, i
+		case d.Kind == inspection.JudgedBad:
+			return Real, 0
+		case d.AppliesToWholeFrame():
+			return Undecided, 0
+		}
+	}
+	return Undecided, 0
+}
+
+func outcomeOf(ds []inspection.Disposition, judgement, defect int) Outcome {
+	for _, d := range slices.Backward(ds) {
+		switch {
+		case d.Judgement != judgement || d.DefectID != defect:
+		case d.Kind == inspection.RealDefect:
+			return Real
+		case d.Kind == inspection.FalseCall:
+			return FalseCall
+		}
+	}
+	return Undecided
+}
+
+// addOnce appends d unless it is among the first n defects.
+func addOnce(all []Defect, n int, d Defect) []Defect {
+	for i, known := range all[:n] {
+		samePlace := known.Box == d.Box || known.Box.Overlap(d.Box) >= sameDefect
+		if samePlace && known.Class == d.Class && (known.Outcome == Missed) == (d.Outcome == Missed) {
+			all[i].Outcome = max(known.Outcome, d.Outcome)
+			return all
+		}
+	}
+	return append(all, d)
+}
+
+// Grid is the number of columns, and of rows, into which the defect map divides an image.
+const Grid = 16
+
+// Cell returns row*Grid + column of the defect's centre, or false where the box or the image's size is unknown.
+func (d Defect) Cell(im inspection.ImageInfo) (int, bool) {
+	if d.Box == (inspection.Box{}) || im.Width <= 0 || im.Height <= 0 {
+		return 0, false
+	}
+	index := func(lo, hi float64, size int) int { return int(min(max((lo+hi)/2/float64(size)*Grid, 0), Grid-1)) }
+	return index(d.Box.Y1, d.Box.Y2, im.Height)*Grid + index(d.Box.X1, d.Box.X2, im.Width), true
+}

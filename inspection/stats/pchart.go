@@ -1,0 +1,49 @@
+package stats
+
+import "math"
+
+const (
+	// tail is the probability beyond three standard deviations of a normal distribution, on one side.
+	tail = 0.00135
+	// fewExpected is the expected count below which the binomial distribution is too skewed for normal limits.
+	fewExpected = 25
+)
+
+// Limits are the control limits of one sample of a p-chart, as shares of its size.
+type Limits struct {
+	Lower  float64 `json:"lower"`
+	Upper  float64 `json:"upper"`
+	Exact  bool    `json:"exact"`  // binomial quantiles; otherwise three standard deviations
+	Beyond bool    `json:"beyond"` // the sample lies outside
+}
+
+// ControlLimits judges a sample with failed of n parts, n > 0, against the centre p.
+func ControlLimits(failed, n int64, p float64) Limits {
+	size := float64(n)
+	l := Limits{Exact: size*min(p, 1-p) < fewExpected}
+	switch {
+	case !l.Exact:
+		spread := 3 * math.Sqrt(p*(1-p)/size)
+		l.Lower, l.Upper = p-spread, p+spread
+	case p <= 0.5:
+		l.Lower, l.Upper = binomialQuantile(tail, size, p)/size, binomialQuantile(1-tail, size, p)/size
+	default:
+		l.Lower, l.Upper = (size-binomialQuantile(1-tail, size, 1-p))/size, (size-binomialQuantile(tail, size, 1-p))/size
+	}
+	// Where even one failure is a signal, both quantiles are 0. The limits must still enclose the centre.
+	l.Lower, l.Upper = min(l.Lower, p), max(l.Upper, p)
+	share := float64(failed) / size
+	l.Beyond = share < l.Lower || share > l.Upper
+	return l
+}
+
+// binomialQuantile returns the least k with P(X <= k) >= q. It needs p <= 0.5 and n*p < fewExpected, so that P(X = 0)
+// does not underflow.
+func binomialQuantile(q, n, p float64) (k float64) {
+	mass := math.Exp(n * math.Log1p(-p))
+	for sum := mass; sum < q && k < n; k++ {
+		mass *= (n - k) / (k + 1) * p / (1 - p)
+		sum += mass
+	}
+	return k
+}

@@ -1,0 +1,205 @@
+package stats
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Dimension is what a report is grouped by. The zero value gives only the total.
+type Dimension string
+
+// The dimensions. ByClass and ByLocation count only defects.
+const (
+	ByHour     Dimension = "hour"
+	ByLot      Dimension = "lot"
+	ByLine     Dimension = "line"
+	ByStation  Dimension = "station"
+	ByRecipe   Dimension = "recipe"
+	ByClass    Dimension = "class"
+	ByLocation Dimension = "location"
+)
+
+// Query selects sums. Empty filters match everything.
+type Query struct {
+	By                         Dimension
+	From, To                   time.Time // by receipt, To exclusive; see Range
+	Line, Station, Recipe, Lot string
+	Lines                      []string // that the caller may see; empty: all
+}
+
+// Validate returns an error that wraps inspection.ErrInvalid, or nil.
+func (q Query) Validate() error {
+	switch {
+	case !slices.Contains([]Dimension{"", ByHour, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation}, q.By):
+		return fmt.Errorf("%w: by %q: use hour, lot, line, station, recipe, class or location", inspection.ErrInvalid, q.By)
+	case !q.From.Before(q.To):
+		return fmt.Errorf("%w: the time range is empty: give from before to", inspection.ErrInvalid)
+	case q.From.Unix() < 0 || q.To.Year() > 9000:
+		return fmt.Errorf("%w: the time range is out of bounds: give years from 1970 to 9000", inspection.ErrInvalid)
+	}
+	return nil
+}
+
+// Range returns From and To, widened to whole steps.
+func (q Query) Range() (from, to time.Time) {
+	return q.From.Truncate(Step), q.To.Add(Step - 1).Truncate(Step)
+}
+
+// Key names a group. Only the fields of its dimension are set, and any of them may be empty.
+type Key struct {
+	Line      string `json:"line,omitempty"`
+	Station   string `json:"station,omitempty"`
+	Recipe    string `json:"recipe,omitempty"`
+	Lot       string `json:"lot,omitempty"`
+	Class     string `json:"class,omitempty"`
+	Code      string `json:"code,omitempty"`
+	View      string `json:"view,omitempty"`
+	Reference string `json:"reference,omitempty"`
+	Cell      int    `json:"-"` // see Defect.Cell
+}
+
+// Sum is a share of a group, or of the total alone.
+type Sum struct {
+	Key
+	OnlyTotal   bool      // it belongs to no group
+	OnlyGroup   bool      // other sums give the total
+	First, Last time.Time // the steps that it spans
+	Parts       Parts
+	Defects     Outcomes
+	Answers     AnswerBin
+}
+
+// Sums are a store's answer to a Query.
+type Sums struct {
+	Rows     []Sum
+	Counting bool // results from before an upgrade are not all counted yet
+}
+
+// Figures describe a group or the total. A share is from 0 to 1, or nil where it has no denominator.
+type Figures struct {
+	Parts            Parts    `json:"parts"`
+	FirstPassYield   *float64 `json:"firstPassYield"`
+	YieldAfterReview *float64 `json:"yieldAfterReview"`
+	FailedShare      *float64 `json:"failedShare"` // of the total: the centre of the p-chart
+	Called           int64    `json:"called"`
+	Defects          Outcomes `json:"defects"`
+	FalseCallShare   *float64 `json:"falseCallShare"` // of the decided calls
+	Answers          *Answers `json:"answers,omitempty"`
+
+	bins []AnswerBin
+}
+
+func (f *Figures) add(s *Sum) {
+	from := append(s.Parts.Counters(), s.Defects.Counters()...)
+	for i, to := range append(f.Parts.Counters(), f.Defects.Counters()...) {
+		*to += *from[i]
+	}
+	if s.Answers.Count > 0 {
+		f.bins = append(f.bins, s.Answers)
+	}
+}
+
+func (f *Figures) derive() {
+	p, d := f.Parts, f.Defects
+	f.FirstPassYield, f.YieldAfterReview = share(p.FirstPass, p.FirstRuns), share(p.FirstGood, p.FirstRuns)
+	f.FailedShare, f.FalseCallShare = share(p.Fail, p.Total()), share(d.FalseCalls, d.FalseCalls+d.Real)
+	f.Called, f.Answers, f.bins = d.Called(), summarize(f.bins), nil
+}
+
+func share(n, of int64) *float64 {
+	if of <= 0 {
+		return nil
+	}
+	s := float64(n) / float64(of)
+	return &s
+}
+
+// Group is one row of a report.
+type Group struct {
+	Key
+	From time.Time       `json:"from"`
+	To   time.Time       `json:"to"`
+	Area *inspection.Box `json:"area,omitempty"` // ByLocation: in fractions of the image
+	Figures
+	Limits *Limits `json:"limits,omitempty"` // for FailedShare; nil without parts
+}
+
+// Report is the answer of GET /v1/stats. Its times are in the plant's zone.
+type Report struct {
+	From     time.Time `json:"from"`
+	To       time.Time `json:"to"`
+	Now      time.Time `json:"now"`
+	Counting bool      `json:"counting"`
+	Total    Figures   `json:"total"`
+	Groups   []*Group  `json:"groups"`
+}
+
+// Report groups the sums that answer q. Hours and lots are in order of time, classes and locations by falling count,
+// and the others by name.
+func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
+	from, to := q.Range()
+	r := Report{From: c.local(from), To: c.local(to), Now: c.local(now), Counting: sums.Counting, Groups: []*Group{}}
+	type identity struct {
+		Key
+		hour int64
+	}
+	groups := map[identity]*Group{}
+	for i := range sums.Rows {
+		s := &sums.Rows[i]
+		if !s.OnlyGroup {
+			r.Total.add(s)
+		}
+		if s.OnlyTotal {
+			continue
+		}
+		id, first, end := identity{Key: s.Key}, s.First, s.Last.Add(Step)
+		if q.By == ByHour {
+			first, end = c.hour(s.First)
+			id.hour, first, end = first.Unix(), later(first, from), earlier(end, to)
+		}
+		g := groups[id]
+		if g == nil {
+			g = &Group{Key: s.Key, From: first, To: end}
+			groups[id], r.Groups = g, append(r.Groups, g)
+		}
+		g.From, g.To = c.local(earlier(g.From, first)), c.local(later(g.To, end))
+		g.add(s)
+	}
+	r.Total.derive()
+	for _, g := range r.Groups {
+		g.derive()
+		if g.FailedShare != nil && r.Total.FailedShare != nil {
+			limits := ControlLimits(g.Parts.Fail, g.Parts.Total(), *r.Total.FailedShare)
+			g.Limits = &limits
+		}
+		if q.By == ByLocation {
+			x, y := float64(g.Cell%Grid), float64(g.Cell/Grid)
+			g.Area = &inspection.Box{X1: x / Grid, Y1: y / Grid, X2: (x + 1) / Grid, Y2: (y + 1) / Grid}
+		}
+	}
+	slices.SortFunc(r.Groups, q.By.compare)
+	return r
+}
+
+func (by Dimension) compare(a, b *Group) int {
+	order := 0
+	switch by {
+	case ByHour, ByLot:
+		order = a.From.Compare(b.From)
+	case ByClass, ByLocation:
+		order = cmp.Compare(b.Called+b.Defects.Missed, a.Called+a.Defects.Missed)
+	case ByLine, ByStation, ByRecipe:
+	}
+	names := func(k Key) []string {
+		return []string{k.Line, k.Station, k.Recipe, k.Lot, k.Class, k.Code, k.View, k.Reference}
+	}
+	return cmp.Or(order, slices.Compare(names(a.Key), names(b.Key)), a.Cell-b.Cell)
+}
+
+func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
+
+func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }

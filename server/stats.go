@@ -1,0 +1,78 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+// Statistics keeps the sums behind GET /v1/stats; see package store.
+type Statistics interface {
+	// Sums answers a query, or returns ErrInvalid.
+	Sums(ctx context.Context, q stats.Query) (stats.Sums, error)
+	// Answered counts an answer's time. It must not wait.
+	Answered(job inspection.Job, a inspection.Answer)
+	// Wall returns the time by the clock that dates the results.
+	Wall() time.Time
+}
+
+func (s *Server) handleStats(w http.ResponseWriter, r *http.Request) {
+	report, err := s.report(r.Context(), r.URL.RawQuery)
+	if err != nil {
+		s.failHTTP(w, r, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, report)
+}
+
+func (s *Server) report(ctx context.Context, rawQuery string) (stats.Report, error) {
+	if s.deps.Statistics == nil {
+		return stats.Report{}, fmt.Errorf("%w: this node keeps no statistics", inspection.ErrNotFound)
+	}
+	now := s.deps.Statistics.Wall()
+	q, err := parseStatsQuery(rawQuery, s.deps.Calendar, now)
+	if err != nil {
+		return stats.Report{}, err
+	}
+	if q.Line != "" { // refused if foreign: zeros would be untrue
+		q.Lines = []string{q.Line}
+	}
+	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+		return stats.Report{}, err
+	}
+	sums, err := s.deps.Statistics.Sums(ctx, q)
+	if err != nil {
+		return stats.Report{}, err
+	}
+	return s.deps.Calendar.Report(q, sums, now), nil
+}
+
+// parseStatsQuery reads the query string of GET /v1/stats. The error is ErrInvalid.
+func parseStatsQuery(raw string, calendar stats.Calendar, now time.Time) (q stats.Query, err error) {
+	var period string
+	var at, from, to *timestamppb.Timestamp
+	fields := map[string]func(string) error{
+		"by": textField((*string)(&q.By)), "period": textField(&period),
+		"at": timeField(&at), "from": timeField(&from), "to": timeField(&to),
+	}
+	for name, field := range map[string]*string{"line": &q.Line, "station": &q.Station, "recipe": &q.Recipe, "lot": &q.Lot} {
+		fields[name] = func(v string) error { *field = inspection.CleanName(v); return nil }
+	}
+	switch err = readQuery(raw, fields); {
+	case err != nil:
+	case from == nil && to == nil:
+		q.From, q.To, err = calendar.Period(cmp.Or(period, "shift"), cmp.Or(at, timestamppb.New(now)).AsTime())
+	case from == nil || period != "" || at != nil:
+		err = fmt.Errorf("%w: the time range is ambiguous: give either period and at, or from with or without to", inspection.ErrInvalid)
+	default:
+		q.From, q.To = from.AsTime(), cmp.Or(to, timestamppb.New(now)).AsTime()
+	}
+	return q, cmp.Or(err, q.Validate())
+}

@@ -1,0 +1,89 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+const (
+	// maxUnsavedAnswers bounds the histogram rows that wait in memory while the database is away.
+	maxUnsavedAnswers = 50_000
+	// answerBatch is how many of them are written in one transaction, for which frames wait.
+	answerBatch = 100
+)
+
+// lateReasons are those of a fallback that is sent in time because the verdict would not be.
+var lateReasons = []inspection.Reason{inspection.ReasonDeadline, inspection.ReasonOverloaded, inspection.ReasonNotRecorded}
+
+// answerTimes are measured after a frame's commit, so they cannot be part of it.
+type answerTimes struct {
+	mu      sync.Mutex
+	unsaved sumDeltas
+	dropped int
+}
+
+// Answered counts an answer that is being sent now. It does no I/O; see SaveAnswers.
+func (s *Store) Answered(job inspection.Job, a inspection.Answer) {
+	if job.Frame.Simulated || a.Repeated {
+		return
+	}
+	took, budget, late := time.Since(job.Received), time.Duration(0), int64(0)
+	if !job.Deadline.IsZero() {
+		budget = job.Deadline.Sub(job.Received)
+		if took > budget || slices.Contains(lateReasons, a.Effect.Reason) {
+			late = 1
+		}
+	}
+	k := sumKey{answerSums, frameScope(&job.Frame, s.Wall().Add(-took)), [4]any{stats.TimeBin(took), stats.TimeBin(budget)}}
+	s.answers.mu.Lock()
+	defer s.answers.mu.Unlock()
+	if len(s.answers.unsaved) >= maxUnsavedAnswers {
+		s.answers.dropped++
+		return
+	}
+	s.answers.unsaved.add(k, 1, sumDelta{1, late, budget.Microseconds()})
+}
+
+// SaveAnswers writes what Answered has counted. What it cannot write waits for the next call.
+func (s *Store) SaveAnswers(ctx context.Context) error {
+	for more := true; more; {
+		batch, dropped := s.answers.take()
+		if dropped > 0 {
+			s.log.Warn("answer times are missing from the statistics: too many waited for the database", "answers", dropped)
+		}
+		if len(batch) == 0 {
+			break
+		}
+		if err := s.w.transact(ctx, func(t *tx) error { return t.writeSums(batch) }); err != nil {
+			s.answers.putBack(batch)
+			return fmt.Errorf("store: save answer times: %w", err)
+		}
+		more = len(batch) == answerBatch
+	}
+	return nil
+}
+
+func (a *answerTimes) take() (batch sumDeltas, dropped int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for k, d := range a.unsaved {
+		batch.add(k, 1, d)
+		if delete(a.unsaved, k); len(batch) == answerBatch {
+			break
+		}
+	}
+	dropped, a.dropped = a.dropped, 0
+	return batch, dropped
+}
+
+func (a *answerTimes) putBack(batch sumDeltas) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unsaved.merge(batch, 1)
+}

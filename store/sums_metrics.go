@@ -1,0 +1,94 @@
+package store
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+// Cameras and operators choose the label values, so their combinations are bounded. Further ones count as otherLabel.
+const (
+	maxPartLabels   = 250
+	maxDefectLabels = 1000
+	otherLabel      = "(other)"
+)
+
+// lineMetrics count what this node commits. They only rise, so unlike the sums they never take anything back. The
+// writer's lock guards them.
+type lineMetrics struct {
+	parts, firstRuns, firstPass, called, decided *prometheus.CounterVec
+
+	ofParts, ofDefects boundedCounters
+}
+
+// labelSet is line, station, recipe and class.
+type labelSet [4]string
+
+// boundedCounters holds the counters of each labelSet. They are created together, so that a ratio has both terms.
+type boundedCounters map[labelSet][]prometheus.Counter
+
+func (b boundedCounters) add(l labelSet, limit int, create func(labelSet) []prometheus.Counter, values ...int64) {
+	if b[l] == nil && len(b) >= limit {
+		l = labelSet{otherLabel, otherLabel, otherLabel, otherLabel}
+	}
+	if b[l] == nil {
+		b[l] = create(labelSet{keyText(l[0]), keyText(l[1]), keyText(l[2]), l[3]})
+	}
+	for i, c := range b[l] {
+		c.Add(float64(max(values[i], 0)))
+	}
+}
+
+func newLineMetrics(reg prometheus.Registerer) *lineMetrics {
+	vec := func(opts prometheus.CounterOpts, labels ...string) *prometheus.CounterVec {
+		return promauto.With(reg).NewCounterVec(opts, append([]string{"line", "station", "recipe"}, labels...))
+	}
+	return &lineMetrics{
+		ofParts: boundedCounters{}, ofDefects: boundedCounters{},
+		parts: vec(prometheus.CounterOpts{
+			Name: "assay_line_parts_total", Help: "Runs, by their verdict when they were complete or timed out.",
+		}, "verdict"),
+		firstRuns: vec(prometheus.CounterOpts{Name: "assay_line_first_runs_total", Help: "Runs that were no retest."}),
+		firstPass: vec(prometheus.CounterOpts{Name: "assay_line_first_pass_total", Help: "First runs that passed without review."}),
+		called:    vec(prometheus.CounterOpts{Name: "assay_line_defects_called_total", Help: "Called defects."}, "class"),
+		decided: vec(prometheus.CounterOpts{
+			Name: "assay_line_defects_decided_total", Help: "Operator decisions on defects: real, false_call, missed.",
+		}, "class", "decision"),
+	}
+}
+
+func (m *lineMetrics) partCounters(l labelSet) []prometheus.Counter {
+	cs := []prometheus.Counter{m.firstRuns.WithLabelValues(l[:3]...), m.firstPass.WithLabelValues(l[:3]...)}
+	for _, l[3] = range []string{"PASS", "REVIEW", "FAIL", "UNDETERMINED"} {
+		cs = append(cs, m.parts.WithLabelValues(l[:]...))
+	}
+	return cs
+}
+
+func (m *lineMetrics) defectCounters(l labelSet) []prometheus.Counter {
+	cs := []prometheus.Counter{m.called.WithLabelValues(l[:]...)}
+	for _, decision := range []string{"real", "false_call", "missed"} {
+		cs = append(cs, m.decided.WithLabelValues(append(l[:], decision)...))
+	}
+	return cs
+}
+
+// committed counts a transaction. m is nil while the store opens.
+func (m *lineMetrics) committed(s *sumTracker) {
+	if m == nil || s.backfill {
+		return
+	}
+	for _, c := range s.parts {
+		if p := c.after; p.Total() > c.before.Total() {
+			m.ofParts.add(labelSet{p.line, p.station, p.recipe}, maxPartLabels, m.partCounters,
+				p.FirstRuns, p.FirstPass, p.Pass, p.Review, p.Fail, p.Undetermined)
+		}
+	}
+	for k, d := range s.deltas {
+		if class, _ := k.keys[0].(string); k.table == defectSums {
+			m.ofDefects.add(labelSet{k.line, k.station, k.recipe, class}, maxDefectLabels, m.defectCounters,
+				d[stats.Undecided]+d[stats.FalseCall]+d[stats.Real], d[stats.Real], d[stats.FalseCall], d[stats.Missed])
+		}
+	}
+}

@@ -1,0 +1,172 @@
+package store
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+// sumTracker remembers what the rows of a transaction counted as before it. flushSums writes the difference to what
+// they count as at its end, so the code that changes a row need not know the statistics.
+type sumTracker struct {
+	deltas  sumDeltas
+	results map[int64]sumDeltas
+	parts   map[int64]partChange
+	recheck []int64 // parts whose column overruled may be out of date
+
+	uncounted int64 // see the column of changes; on SQLite it is read only if hasOld
+	hasOld    bool  // a row from before the transaction is tracked
+	backfill  bool  // the rows are not news, and stay out of the metrics
+}
+
+// partCount is what a part counts as, and where.
+type partCount struct {
+	sumScope
+	stats.Parts
+}
+
+type partChange struct{ before, after partCount }
+
+func (p *partRow) count() partCount {
+	return partCount{sumScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot}, stats.CountPart(&p.Part, p.overruled)}
+}
+
+func (ds *sumDeltas) addPart(c partCount, sign int64) {
+	if c.Total() == 0 {
+		return
+	}
+	var d sumDelta
+	for i, n := range c.Counters() {
+		d[i] = *n
+	}
+	ds.add(sumKey{table: partSums, sumScope: c.sumScope}, sign, d)
+}
+
+// newFrame counts a result that is inserted with one judgement. Unlike a tracked one, it is not read again.
+func (s *sumTracker) newFrame(it *item, received int64, duplicate bool) {
+	if it.Judgement != nil {
+		s.deltas.addDefects(&row{duplicate: duplicate, Result: inspection.Result{
+			Frame: *it.Frame, Image: it.Image, Received: time.UnixMicro(received), Judgements: []inspection.Judgement{*it.Judgement},
+		}})
+	}
+}
+
+// trackResult must see a fully loaded result before the transaction first changes it.
+func (s *sumTracker) trackResult(r *row) {
+	if _, known := s.results[r.n]; known {
+		return
+	}
+	if s.results == nil {
+		s.results = map[int64]sumDeltas{}
+	}
+	var before sumDeltas
+	before.addDefects(r)
+	s.results[r.n], s.hasOld = before, true
+}
+
+// trackPart must see a part each time that it is written.
+func (s *sumTracker) trackPart(p *partRow) {
+	if s.parts == nil {
+		s.parts = map[int64]partChange{}
+	}
+	c, known := s.parts[p.n]
+	if !known {
+		c.before = p.stored
+		s.hasOld = s.hasOld || p.stored != partCount{}
+	}
+	c.after = p.count()
+	s.parts[p.n] = c
+}
+
+// flushSums brings the statistics up to date with the transaction.
+func (t *tx) flushSums() error {
+	s := &t.sums
+	if s.hasOld && !t.w.shared {
+		if err := t.readUncounted(); err != nil {
+			return err
+		}
+	}
+	if err := t.recountResults(); err != nil {
+		return err
+	}
+	slices.Sort(s.recheck)
+	for _, n := range slices.Compact(s.recheck) {
+		if err := t.updateOverruled(n); err != nil {
+			return err
+		}
+	}
+	for n, c := range s.parts {
+		if n > s.uncounted {
+			s.deltas.addPart(c.before, -1)
+			s.deltas.addPart(c.after, +1)
+		}
+	}
+	return t.writeSums(s.deltas)
+}
+
+func (t *tx) readUncounted() error {
+	rows, err := t.QueryContext(t.ctx, "SELECT uncounted FROM changes WHERE one = 1")
+	if err != nil {
+		return err
+	}
+	return one(rows, &t.sums.uncounted)
+}
+
+// readLoaded reads the results of a FROM clause with their evidence.
+func (t *tx) readLoaded(from string, args ...any) ([]*row, error) {
+	rs, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from, args...)
+	if err != nil {
+		return nil, err
+	}
+	return rs, loadEvidence(t.ctx, t, rs, withoutHeatmapPNG)
+}
+
+func (t *tx) recountResults() error {
+	s := &t.sums
+	if len(s.results) == 0 {
+		return nil
+	}
+	list, _ := json.Marshal(slices.Collect(maps.Keys(s.results))) // integers never fail
+	rs, err := t.readLoaded("json_each(?1) l CROSS JOIN results r ON r.n = l.value WHERE TRUE", string(list))
+	if err != nil {
+		return err
+	}
+	for _, r := range rs {
+		if r.n > s.uncounted {
+			s.deltas.merge(s.results[r.n], -1)
+			s.deltas.addDefects(r)
+		}
+		if r.part != 0 && len(r.Dispositions) > 0 {
+			s.recheck = append(s.recheck, r.part)
+		}
+	}
+	return nil
+}
+
+// updateOverruled derives a part's column overruled from its reviewed frames.
+func (t *tx) updateOverruled(n int64) error {
+	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", n)
+	if err != nil || p == nil { // retention may have deleted it
+		return err
+	}
+	from, args := p.frames()
+	rs, err := t.readLoaded(from+" AND "+rowByRow("r.reviewed = 1"), args...)
+	if err != nil {
+		return err
+	}
+	var overruled int64
+	for _, r := range rs {
+		overruled += stats.Overruled(&r.Result)
+	}
+	if overruled == p.overruled {
+		return nil
+	}
+	p.overruled = overruled
+	t.sums.trackPart(p)
+	_, err = t.exec("UPDATE parts SET overruled = ?2 WHERE n = ?1", n, overruled)
+	return err
+}
