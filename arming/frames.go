@@ -142,7 +142,9 @@ func (s *Station) failStoredPart(ctx context.Context, im image) error {
 			continue
 		}
 		s.step(func(now time.Time) {
-			if p.Last.After(since) && s.find(func(r *request) bool { return r.runID == p.RunID }) == nil {
+			known := s.find(func(r *request) bool { return r.runID == p.RunID }) != nil
+			if p.Last.After(since) && !known && p.RunID != s.voided {
+				s.voided = p.RunID
 				s.seq.fail(&request{runID: p.RunID, serial: p.Serial},
 					"an image without a request followed, across a restart or at another node, and may show this part: inspect it again", now)
 			}

@@ -18,7 +18,8 @@ type request struct {
 	asked, views  []string  // required, and received
 	frames, lost  int       // images assigned to it, and those that a camera reported as lost
 	lastImage     time.Time
-	settles       bool // it keeps the station until images have stopped coming
+	settles       bool          // it keeps the station until images have stopped coming
+	lag           time.Duration // added to the settle time
 	fault         string
 	faultAt       time.Time
 }
@@ -54,6 +55,8 @@ type sequencer struct {
 	// has the same serial.
 	suspectUntil  time.Time
 	suspectSerial string
+	// After a timeout, the next request may take the overdue image, and its own may then be just as late.
+	suspectLag time.Duration
 
 	changed, faulted []*request
 }
@@ -63,7 +66,7 @@ func (s *sequencer) submit(r *request, now time.Time) {
 	s.advance(now)
 	if s.waiting != nil {
 		// Such a controller may trigger without waiting, so the next image may show any of the three parts.
-		const why = "a request came before the previous one was armed: wait for armed, and keep arming.timeout below the PLC's own timeout"
+		const why = "a request came before the previous one was armed: wait for armed, or shorten arming.timeout and arming.settle"
 		s.cancel(s.waiting, why, now)
 		if !s.open.complete() {
 			s.fail(s.open, why, now)
@@ -96,7 +99,7 @@ func (s *sequencer) deadline() time.Time {
 	case !r.settles, r.lastImage.After(r.armed.Add(r.timeout + s.settle)): // a free-running camera never settles
 		return r.lastImage
 	}
-	return r.lastImage.Add(s.settle)
+	return r.lastImage.Add(s.settle + r.lag)
 }
 
 // advance closes the open request if it is due, and arms the waiting one.
@@ -105,6 +108,7 @@ func (s *sequencer) advance(now time.Time) {
 		switch {
 		case !r.complete():
 			s.abandon(fmt.Sprintf("an image did not arrive within %v: check the trigger, and that the camera sends to this node without a run id", r.timeout), now)
+			s.suspectLag = min(r.timeout, s.timeout)
 		case r.settles && now.Sub(r.lastImage) < s.settle:
 			s.abandon("images keep coming: set the camera to triggered mode", now)
 		default:
@@ -118,7 +122,10 @@ func (s *sequencer) advance(now time.Time) {
 	s.open, s.waiting, r.armed = r, nil, now
 	s.history = append(s.history[max(0, len(s.history)+1-maxHistory):], r)
 	s.changed = append(s.changed, r)
-	r.settles, s.suspectUntil = now.Before(s.suspectUntil), time.Time{}
+	if now.Before(s.suspectUntil) {
+		r.settles, r.lag = true, s.suspectLag
+	}
+	s.suspectUntil, s.suspectLag = time.Time{}, 0
 	if r.settles && (r.serial == "" || r.serial != s.suspectSerial) {
 		s.fail(r, "an image was missing or extra just before this part, so its images may show another one: inspect it again", now)
 	}
@@ -131,7 +138,7 @@ func (s *sequencer) close(now time.Time) {
 
 // abandon closes the open request while images of it may still come.
 func (s *sequencer) abandon(why string, now time.Time) {
-	s.suspectUntil, s.suspectSerial = now.Add(s.reach()), s.open.serial
+	s.suspectUntil, s.suspectSerial, s.suspectLag = now.Add(s.reach()), s.open.serial, s.open.lag
 	if s.open.fault != "" { // images of the part before it may come too
 		s.suspectSerial = ""
 	}

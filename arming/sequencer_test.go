@@ -35,8 +35,9 @@ func TestSequences(t *testing.T) {
 		{"taken before arming", "t", "+A t 1s +B t@500ms t +C 1s t", "fault fault good"},
 		{"spooled", "t", "+A t 1s +B t +C t +D t@500ms t", "fault fault good good"},
 		{"spooled before the start", "t", "+A t@1h t", "good"},
-		{"no image", "t", "+A +B 5s t +C 1s t", "fault fault good"},
-		{"late image without an age", "t", "+A +B 5s t +C 500ms t 1s t", "fault fault good"},
+		{"no image", "t", "+A +B 5s t +C 6s t", "fault fault good"},
+		{"late image without an age", "t", "+A +B 5s t +C 500ms t 6s t", "fault fault good"},
+		{"every image is late", "t", "+A +B 5500ms t +C 5s t", "fault fault waiting"},
 		{"retry of one serial", "t", "+A 5s +A t", "fault good"},
 		{"retry gets both images", "t", "+A 5s +A t +B t", "fault fault waiting"},
 		{"lost image", "t", "+A lost +B 1s t", "fault good"},
@@ -129,7 +130,7 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 	r := &request{serial: fmt.Sprint(len(l.history)), timeout: l.timeout}
 	l.submit(r, l.now)
 	for asked := l.now; r.armed.IsZero(); l.pass(10 * time.Millisecond) {
-		if l.now.Sub(asked) > l.timeout+2*l.settle+10*time.Millisecond {
+		if l.now.Sub(asked) > 2*(l.timeout+l.settle)+10*time.Millisecond {
 			t.Fatal("the station is never armed")
 		}
 	}
@@ -165,7 +166,9 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 }
 
 func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
-	mishaps := []string{"", "", "", "missed", "lost", "spooled", "false trigger", "late without age", "cancelled"}
+	// An overdue image without an age looks like a false trigger, and one of those in place of a missed trigger cannot
+	// be detected (ADR 0048). So such a camera has no other mishap that could hide its timeout.
+	cameras := [][]string{{"", "", "missed", "lost", "spooled", "false trigger", "cancelled"}, {"", "missed", "late without age"}}
 	rapid.Check(t, func(t *rapid.T) {
 		l := &simulation{sequencer: newSequencer(), now: epoch, wrong: map[*request]bool{}}
 		views := []string{"top", "bottom", "side"}[:rapid.IntRange(1, 3).Draw(t, "views")]
@@ -175,6 +178,7 @@ func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
 			}
 			return all
 		}
+		mishaps := rapid.SampledFrom(cameras).Draw(t, "camera")
 		good := healthy(4)[:3]
 		for _, mishap := range rapid.SliceOfN(rapid.SampledFrom(mishaps), 1, 20).Draw(t, "mishaps") {
 			l.part(t, views, mishap)

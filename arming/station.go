@@ -45,6 +45,7 @@ type Station struct {
 	watchers  map[chan struct{}]string // to the run id
 	recipe    string                   // of the last frame
 	views     []string                 // of that recipe
+	voided    string                   // the run id that failStoredPart failed last
 	warning   string
 	warnedAt  time.Time
 }

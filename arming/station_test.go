@@ -3,6 +3,7 @@ package arming_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,13 +31,13 @@ func onLine(t *testing.T, test func(l line)) {
 
 // watch returns a function that gives the latest state. No virtual time passes in it, so only events can update it.
 func (l line) watch(r *arming.Request) func() inspection.ArmState {
-	var last inspection.ArmState
+	var last atomic.Pointer[inspection.ArmState]
 	go func() {
 		for s := range r.States(l.t.Context()) {
-			last = s
+			last.Store(&s)
 		}
 	}()
-	return func() inspection.ArmState { synctest.Wait(); return last }
+	return func() inspection.ArmState { synctest.Wait(); return *last.Load() }
 }
 
 func (l line) arm(serial string) func() inspection.ArmState {
@@ -86,6 +87,18 @@ func TestAStateFollowsOperatorDecisionsWithoutPolling(t *testing.T) {
 		l.want(a(), pass)
 		l.Decide(id, inspection.JudgedBad)
 		l.want(a(), fail)
+	})
+}
+
+func TestAnOKLastsOnlyWhileTheInterlockRepeatsIt(t *testing.T) {
+	onLine(t, func(l line) {
+		a := l.arm("A")
+		l.Trigger(pass)
+		for _, want := range []inspection.Verdict{pass, undetermined, pass} {
+			l.Unreadable.Store(want != pass)
+			time.Sleep(time.Second)
+			l.want(a(), want)
+		}
 	})
 }
 

@@ -157,8 +157,8 @@ arming:
   # How long a request waits for its images after it is armed. The next request is UNDETERMINED too if it comes
   # within this time after a missing or extra image.
   timeout: 5s
-  # How long no image must arrive after a fault, before the next request is armed. Give more than the time from
-  # armed to the image's arrival.
+  # How long no image must arrive after a fault, before the next request is armed; after a timeout, that timeout
+  # is added. Give more than the time from armed to the image's arrival.
   settle: 1s
 
 # Modbus TCP and text interfaces for PLCs.

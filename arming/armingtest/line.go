@@ -18,8 +18,9 @@ import (
 // Line has the station l/s. Its requests time out after an hour unless they state otherwise.
 type Line struct {
 	*store.Store
-	Station  *arming.Station
-	DiskFull atomic.Bool // commits fail
+	Station    *arming.Station
+	DiskFull   atomic.Bool // commits fail
+	Unreadable atomic.Bool // NamedRun fails
 
 	t    testing.TB
 	seq  uint64
@@ -56,6 +57,14 @@ func (l *Line) Commit(ctx context.Context, entries []inspection.Entry) error {
 		return inspection.ErrDiskFull
 	}
 	return l.Store.Commit(ctx, entries)
+}
+
+// NamedRun implements arming.Store.
+func (l *Line) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
+	if l.Unreadable.Load() {
+		return inspection.Part{}, inspection.ErrNotReady
+	}
+	return l.Store.NamedRun(ctx, line, station, runID)
 }
 
 // Capture returns a frame that was taken now.
