@@ -106,6 +106,9 @@ func (l *Lane) Waiting() Waiting {
 		return Waiting{}
 	case v.ruling.Quality == Unknown:
 		w.Reason, w.Detail = v.ruling.Reason, v.ruling.Detail
+		if w.Reason == WaitWrongSide {
+			w.Detail += ": " + l.removal()
+		}
 	case l.offer() != nil:
 		return Waiting{}
 	case l.out.takes == Good:

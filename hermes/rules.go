@@ -50,7 +50,7 @@ type Rules struct {
 // on upstream's.
 func (r Rules) Decide(board Message, node Ruling, undecided time.Duration) Ruling {
 	if side := board.Int("FlippedBoard"); r.SideUp != 0 && side > 0 && side != r.SideUp {
-		node = Ruling{Reason: WaitWrongSide, Detail: "the wrong side of the board is up: take it out and feed it again"}
+		node = Ruling{Reason: WaitWrongSide, Detail: "the wrong side of the board is up"}
 	}
 	expired := undecided >= r.Hold
 	switch {

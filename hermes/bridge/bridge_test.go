@@ -166,6 +166,15 @@ func TestARestartNeedsNoNewImage(t *testing.T) {
 	}
 }
 
+func TestRejectDivertsBoardsWithoutANode(t *testing.T) {
+	l := newLine(t)
+	l.cfg.Hold, l.cfg.Reject = time.Millisecond, true
+	l.conn.Close()
+	l.start()
+	l.expect(l.down.Take, "SN-1", hermes.Failed)
+	l.expect(l.down.Take, "SN-2", hermes.Failed)
+}
+
 func TestAFaultIsInspectedAgain(t *testing.T) {
 	l := newLine(t)
 	var triggers atomic.Int64

@@ -94,10 +94,12 @@ func (in *inspector) follow(ctx context.Context) error {
 	}
 	in.b.spawn(func() { cancel(in.b.arm(ctx, request, states)) })
 	var state *assayv1.ArmResponse
-	for {
+	for silence := time.After(in.b.cfg.NodeTimeout); ; {
 		select {
 		case state = <-states:
-			in.job.RunID = state.GetRunId()
+			in.job.RunID, silence = state.GetRunId(), nil
+		case <-silence: // keep the request: withdrawing it would be a fault
+			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoAnswer, Detail: "the node does not answer: check it and the network"})
 		case in.job.Confirm = <-in.confirms:
 		case <-time.After(askEvery):
 		case <-ctx.Done():

@@ -3,6 +3,7 @@ import { useStation } from './context.ts'
 const en = {
   waits: (serial: string, at: string) => `Board ${serial} is waiting at ${at}.`,
   open: 'Show board',
+  confirm: 'After taking it out, run:',
   why: {
     NO_IMAGE: 'An image is missing. Check the cameras, and trigger them.',
     REVIEW: 'It needs your decision.',
@@ -16,6 +17,7 @@ const en = {
 const zh: typeof en = {
   waits: (serial, at) => `板 ${serial} 正在 ${at} 等待。`,
   open: '查看此板',
+  confirm: '取出后请运行：',
   why: {
     NO_IMAGE: '缺少图像。请检查相机并触发拍照。',
     REVIEW: '需要人工复判。',
@@ -26,13 +28,17 @@ const zh: typeof en = {
   },
 }
 
-/** The boards that block a line. A reason without a text of its own shows the node's words. */
+/** The remedy that a machine names, and a hop does not. */
+const removal = 'assay hermes remove'
+
+/** The boards that block a line. A reason without a text of its own shows the node's message. */
 export function WaitingBoards() {
   const { s, station, language } = useStation()
   const t = language === 'zh' ? zh : en
   if (s.awaySince) return null
   return s.ready?.waiting?.map(b => <p key={`${b.line}/${b.station}`} title={b.detail}>
     <b>{t.waits(b.serial, `${b.line}/${b.station}`)}</b> {t.why[b.reason] ?? b.detail}{' '}
+    {b.detail.includes(removal) && <>{t.confirm} <code>{removal}</code></>}
     {['REVIEW', 'GOOD_ONLY', 'INTERLOCK'].includes(b.reason) &&
       <button className="plain" onClick={e => { e.currentTarget.blur(); void station.open(b.serial) }}>{t.open}</button>}
   </p>)
