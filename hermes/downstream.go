@@ -12,13 +12,16 @@ const (
 	// takesMemory is how long the FailedBoard of a MachineReady outlasts it. It must end, because some machines choose
 	// that value only when they have seen the offer.
 	takesMemory = 30 * time.Second
-	maxRevoked  = 64
+	// readyGrace is how long a failed board waits for the first MachineReady of a connection.
+	readyGrace = 2 * time.Second
+	maxRevoked = 64
 )
 
 // handover is the state of the offer and the transport to downstream.
 type handover struct {
-	takes   Quality // from the last MachineReady
-	takesAt time.Time
+	takes      Quality // from the last MachineReady
+	takesAt    time.Time
+	graceUntil time.Time
 
 	// StartTransport does not say which offer it answers. revoked lists the boards for which it may answer an old one,
 	// until the pong with the id barrier proves that downstream has read the revocations.
@@ -43,13 +46,17 @@ func (l *Lane) offer() *Message {
 	return &m
 }
 
-func (l *Lane) updateOffer() {
-	down, out := &l.links[Downstream], &l.out
-	if down.Ready != nil {
-		out.takes, out.takesAt = down.Ready.Quality(), l.now
+// noteReady tracks which boards downstream takes.
+func (l *Lane) noteReady() {
+	if ready, out := l.links[Downstream].Ready, &l.out; ready != nil {
+		out.takes, out.takesAt, out.graceUntil = ready.Quality(), l.now, time.Time{}
 	} else if l.now.Sub(out.takesAt) >= takesMemory {
 		out.takes = Any
 	}
+}
+
+func (l *Lane) updateOffer() {
+	down, out := &l.links[Downstream], &l.out
 	if !down.AtRest() {
 		return
 	}
@@ -59,12 +66,13 @@ func (l *Lane) updateOffer() {
 		out.barrier, out.pauseUntil = "", l.now.Add(revokePause)
 		l.send(Downstream, New(RevokeBoardAvailable))
 	}
-	if down.Board == nil && want != nil && !l.now.Before(out.pauseUntil) {
-		if len(out.revoked) > 0 {
-			out.barrier = l.ping(Downstream)
-		}
-		l.send(Downstream, *want)
+	if down.Board != nil || want == nil || l.now.Before(out.pauseUntil) || want.Quality() == Failed && l.now.Before(out.graceUntil) {
+		return
 	}
+	if len(out.revoked) > 0 {
+		out.barrier = l.ping(Downstream)
+	}
+	l.send(Downstream, *want)
 }
 
 // startRequested handles StartTransport. No board moves before confirmStart.

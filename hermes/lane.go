@@ -146,6 +146,7 @@ func (l *Lane) Actions() []Action {
 		l.followUpstream()
 	}
 	l.decide()
+	l.noteReady()
 	l.confirmStart()
 	l.updateOffer()
 	if l.cfg.Machine {
@@ -168,6 +169,9 @@ func (l *Lane) send(to Side, m Message) {
 		panic("hermes: the lane broke the handshake: " + err.Error())
 	}
 	k.Handshake = next
+	if to == Downstream && m.Name == ServiceDescription {
+		l.out.graceUntil = l.now.Add(readyGrace)
+	}
 	l.actions = append(l.actions, Action{To: to, Message: m})
 }
 

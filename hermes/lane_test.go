@@ -142,6 +142,15 @@ func TestAGoodOnlyMachineIsOfferedNoFailedBoard(t *testing.T) {
 	s.waits(WaitFailedOnly)
 }
 
+func TestAFailedBoardWaitsBrieflyForTheFirstMachineReady(t *testing.T) {
+	s := open(t, testConfig(false), epoch, nil)
+	s.up(board("a"), "")
+	s.node(fail, "")
+	s.after(readyGrace, ">BoardAvailable2")
+	s.down(ready(Good), ">RevokeBoardAvailable <MachineReady1")
+	s.down(start, ">TransportFinished1")
+}
+
 func TestWhichBoardKeepsItsInspection(t *testing.T) {
 	revoke := func(s *script) { s.up(New(RevokeBoardAvailable), ">RevokeBoardAvailable") }
 	leave := func(s *script) { s.down(start, ""); s.node(pass, "<StartTransport") }

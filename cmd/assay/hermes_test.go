@@ -19,10 +19,11 @@ import (
 	"github.com/assay-vision/assay/hermes"
 	"github.com/assay-vision/assay/hermes/sim"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/modeltest"
 )
 
 func TestDemoLineDivertsTheBadBoards(t *testing.T) {
-	out, errs, status := assay(t, []string{"DEMO_SECONDS=0"}, "demo", "--hermes")
+	out, errs, status := assay(t, []string{"DEMO_SECONDS=0", "ASSAYD_MODELS__DIR=" + modeltest.Dir(t)}, "demo", "--hermes")
 	if status != 0 {
 		t.Fatalf("exit status %d\n%s%s", status, out, errs)
 	}
