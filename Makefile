@@ -19,6 +19,10 @@ build: setup ## Build bin/assayd and bin/assay, with the operator's page in it a
 	@scripts/web.sh
 	@scripts/build.sh
 
+.PHONY: test-review
+test-review: setup ## Two browsers clear 200 parts; a shift with a product that has no template
+	@scripts/web.sh e2e people plant
+
 .PHONY: demo
 demo: build ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)
 	@bin/assay demo

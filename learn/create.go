@@ -132,7 +132,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 			return none, err
 		}
 		f := newFrame(r, s.deps.NoRead)
-		if f.label == defective || f.label == disputed {
+		if f.label == defective || f.label == disputed || f.rejected {
 			return none, refusal("an operator found a defect in result %s (serial %q): leave it out", id, r.Frame.Serial)
 		}
 		task.New = append(task.New, worker.Example{Key: string(id), Origin: models.TrainingImage{Result: id, Part: f.part}})

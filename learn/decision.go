@@ -26,6 +26,7 @@ type frame struct {
 	label        label
 	called       bool // its first verdict was not PASS
 	usable       bool
+	rejected     bool // by a bulk decision, which is no label
 	operators    []string
 	part         []string         // see models.TrainingImage.Part
 	boxes        []inspection.Box // of confirmed and missed defects
@@ -36,13 +37,16 @@ func newFrame(r inspection.Result, noRead []string) frame {
 	f := frame{id: r.ID, recipe: r.Frame.Recipe, view: r.Frame.View, called: r.Primary().Verdict != inspection.Pass}
 	f.part = partKeys(r, noRead)
 	bad := false
-	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
+	individual := inspection.IndividualDispositions(r.Dispositions)
+	for _, d := range individual {
 		f.operators = append(f.operators, d.Operator)
 		bad = bad || d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
 	}
 	f.operators = distinct(f.operators)
 	f.usable = r.Image.State == inspection.ImageKept || r.Image.State == inspection.ImagePending
 	switch e := r.Effective; {
+	case !bad && inspection.Effective(r.Judgements, r.Announced, individual) != e:
+		f.usable, f.rejected = false, e.Verdict == inspection.Fail // a bulk decision made the verdict
 	case bad && e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
 		f.label, f.boxes = defective, defectBoxes(r)
 	case bad:

@@ -127,6 +127,9 @@ func (m *Model) TrainingImages() []TrainingImage {
 	return images
 }
 
+// TrainingFile reads the file of one of TrainingImages.
+func (m *Model) TrainingFile(name string) ([]byte, error) { return m.readFile(name) }
+
 // Contents reads Manifest.Files and the training images, by path. It checks what File does.
 func (m *Model) Contents() (map[string][]byte, error) {
 	files, err := m.checkedFiles()

@@ -5,7 +5,7 @@
 #     web.sh             build
 #     web.sh test        build, then the tests of the page's own rules
 #     web.sh e2e [NAME]  build it and bin/, then try the page of a demo's node in Chromium, or the file NAME of
-#                        review/e2e alone
+#                        review/e2e alone and at full size
 #     web.sh pictures    the same, to make the pictures of docs/review.md
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -39,11 +39,13 @@ case "${1:-}" in
   test) (cd review && npm run --silent test) ;;
   e2e)
     scripts/build.sh # the page that is tried is the one in the binary
-    (cd review && npm run --silent e2e -- "${@:2}") ;;
+    (cd review && REVIEW_FULL=${2:-} npm run --silent e2e -- "${@:2}") ;;
   pictures)
     # Without such a font Chinese is a row of boxes.
     [ -n "$(fc-list :lang=zh)" ] || { echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2; exit 1; }
     scripts/build.sh
-    (cd review && REVIEW_PICTURES=../docs/review npm run --silent e2e -- pictures stats) ;;
+    (cd review && REVIEW_PICTURES=../docs/review npm run --silent e2e -- pictures stats)
+    (cd review && REVIEW_FULL=1 REVIEW_SCREENSHOTS=../build/screenshots npm run --silent e2e -- plant)
+    cp build/screenshots/{heatmap-en,held-zh,grid-en,bulk-zh,tablet-en,phone-zh}.png docs/review/ ;;
   *) echo "usage: web.sh [test|e2e [NAME]|pictures]" >&2; exit 2 ;;
 esac

@@ -62,7 +62,7 @@ type guarded struct {
 	secure *grpc.ClientConn
 }
 
-func openGuarded(t *testing.T) *guarded {
+func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	g := &guarded{}
@@ -78,6 +78,9 @@ func openGuarded(t *testing.T) *guarded {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
 		d.Products = noProducts{}
 		d.Statistics = echoedSums{}
+		for _, f := range replace {
+			f(d)
+		}
 	})
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(g.keeper.Trust())

@@ -36,6 +36,18 @@ func withBody[T any, Q interface {
 	})
 }
 
+// withoutBody serves a call that takes all it needs from the URL.
+func withoutBody[A pb.Message](s *Server, call func(r *http.Request) (A, error)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer, err := call(r)
+		if err != nil {
+			s.failHTTP(w, r, err)
+			return
+		}
+		s.writeMessage(w, r, answer)
+	})
+}
+
 func readBody(w http.ResponseWriter, r *http.Request, m pb.Message, fields string) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	if err == nil {

@@ -216,6 +216,8 @@ type Deps struct {
 	Versions     Versions
 	Products     Products // nil: the node does not teach
 	Results      Results
+	Queue        Queue        // nil: no claims, bulk decisions or event stream
+	TypicalImage TypicalImage // nil: no model has one
 	Parts        Parts
 	Deliveries   Deliveries
 	Alarms       Alarms

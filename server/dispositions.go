@@ -43,14 +43,23 @@ func parseDispositions(ctx context.Context, operator string, dispositions []*ass
 	if n := len(dispositions); n == 0 || n > maxDispositions {
 		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, maxDispositions)
 	}
+	by, err := operatorOf(ctx, operator)
+	if err != nil {
+		return nil, err
+	}
+	return proto.ToDispositions(by, dispositions), nil
+}
+
+// operatorOf returns the caller's name, or the stated one where the caller has none.
+func operatorOf(ctx context.Context, operator string) (string, error) {
 	stated := inspection.CleanName(operator) // a badge is scanned like a serial
 	by := inspection.CleanName(author(ctx, stated))
 	if stated != "" && stated != by {
 		// A browser may hold one person's unsent dispositions when the next one logs in.
-		return nil, fmt.Errorf("%w: operator is %q, but the credential is that of %q: let the author send it, or leave operator out to decide as %[3]q",
+		return "", fmt.Errorf("%w: operator is %q, but the credential is that of %q: let the author send it, or leave operator out to decide as %[3]q",
 			inspection.ErrForbidden, stated, by)
 	}
-	return proto.ToDispositions(by, dispositions), nil
+	return by, nil
 }
 
 // handleDispose reads {operator, words: [{id, kind, ...}]}, the fields of DisposeRequest without the result's id.

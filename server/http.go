@@ -37,6 +37,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) { s.writeMessage(w, r, s.members(r.Context())) })
 	mux.HandleFunc("GET /v1/stats", s.handleStats)
 	s.routeSessions(mux)
+	s.routeQueue(mux)
 	s.routeParts(mux)
 	s.routeAlarms(mux)
 	s.routeJobs(mux)
@@ -85,23 +86,29 @@ func (s *Server) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 // handleReadyz is the readiness probe: 200 while frames are judged and recorded, else 503. Callers with the Observe
 // right also get reasons and warnings.
 func (s *Server) handleReadyz(w http.ResponseWriter, r *http.Request) {
-	var st inspection.NodeStatus
-	if access.Caller(r.Context()).Role.May(access.Observe) {
-		st = s.status(r.Context())
-	} else {
-		st.Ready = s.ready(r.Context())
-	}
-	httpStatus := http.StatusOK
+	st, httpStatus := s.readyz(r.Context()), http.StatusOK
 	if !st.Ready {
 		httpStatus = http.StatusServiceUnavailable
 	}
-	writeJSON(w, httpStatus, struct {
-		Ready    bool     `json:"ready"`
-		Reasons  []string `json:"reasons"`
-		Warnings []string `json:"warnings"`
+	writeJSON(w, httpStatus, st)
+}
 
-		Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
-	}{st.Ready, orEmpty(st.Reasons), orEmpty(st.Warnings), s.waiting.list(access.Caller(r.Context()))})
+type readyzBody struct {
+	Ready    bool     `json:"ready"`
+	Reasons  []string `json:"reasons"`
+	Warnings []string `json:"warnings"`
+
+	Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
+}
+
+func (s *Server) readyz(ctx context.Context) readyzBody {
+	var st inspection.NodeStatus
+	if access.Caller(ctx).Role.May(access.Observe) {
+		st = s.status(ctx)
+	} else {
+		st.Ready = s.ready(ctx)
+	}
+	return readyzBody{st.Ready, orEmpty(st.Reasons), orEmpty(st.Warnings), s.waiting.list(access.Caller(ctx))}
 }
 
 func orEmpty(list []string) []string {

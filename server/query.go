@@ -66,6 +66,9 @@ func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error 
 		"page_size": numberField(&req.PageSize),
 		"ascending": boolField(&req.Ascending),
 		"open":      boolField(&f.Open),
+		"held":      boolField(&f.Held),
+		"decided":   boolField(&f.Decided),
+		"flagged":   boolField(&f.Flagged),
 	}
 	for name, field := range map[string]*string{
 		"serial": &f.Serial, "run_id": &f.RunId, "lot": &f.Lot, "work_order": &f.WorkOrder, "line": &f.Line, "station": &f.Station,

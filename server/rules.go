@@ -43,6 +43,7 @@ var rules = ruleTable{
 		"/assay.v1.PartService/GetPart", "/assay.v1.PartService/ListParts", "/assay.v1.PartService/WatchParts",
 		"/assay.v1.PartService/MayPass",
 		"GET /v1/results", "GET /v1/results/{id}", "GET /v1/results/{id}/image", "GET /v1/results/{id}/heatmap",
+		"GET /v1/results/watch", "GET /v1/results/{id}/good", "GET /v1/results/{id}/typical/view",
 		"GET /v1/results/{id}/view", "GET /v1/results/{id}/tiles/{level}/{place}",
 		"GET /v1/parts", "GET /v1/parts/{id}", "GET /v1/interlock", "GET /v1/stats",
 	},
@@ -58,6 +59,8 @@ var rules = ruleTable{
 	{access.Decide, ofLine}: {
 		"/assay.v1.ResultService/Dispose", "POST /v1/results/{id}/dispositions",
 		"/assay.v1.PartService/DisposePart", "POST /v1/parts/{id}/dispositions",
+		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
+		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
 	},
 	{access.Assign, ofLine}: {
 		"/assay.v1.ConveyorService/ReportWaiting",

@@ -96,9 +96,7 @@ func (s *Server) resultSource(r *http.Request) (imageSource, error) {
 
 func (s *Server) referenceSource(r *http.Request) (imageSource, error) {
 	t, _, err := s.template(r)
-	return imageSource{key: t.Digest, open: func(context.Context) (inspection.Image, error) {
-		return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, nil
-	}}, err
+	return templateSource(t), err
 }
 
 // boxOf parses width and box=x1,y1,x2,y2 in px. The box defaults to the whole image and is clipped to it.

@@ -25,7 +25,11 @@ func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, disposition
 		if r, err = t.find(id); err != nil {
 			return err
 		}
-		return t.addDispositions(r, r.Revision, dispositions, s.cfg.Now())
+		if err := t.addDispositions(r, r.Revision, dispositions, s.cfg.Now()); err != nil {
+			return err
+		}
+		r, err = t.find(id) // only the row knows whether it is superseded
+		return err
 	})
 	if err != nil {
 		return inspection.Result{}, fmt.Errorf("store: disposition of result %s: %w", id, err)
@@ -160,9 +164,9 @@ func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 	if err != nil {
 		return fmt.Errorf("%w: box: %w", inspection.ErrInvalid, err)
 	}
-	if _, err := t.exec(`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision)
-		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)`,
-		r.n, d.ID, d.Kind, d.Judgement, d.DefectID, d.Of, d.Class, d.Code, string(box), d.Blind, d.Operator, d.Comment, micros(d.At), int64(d.Revision)); err != nil {
+	if _, err := t.exec(`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk)
+		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15)`,
+		r.n, d.ID, d.Kind, d.Judgement, d.DefectID, d.Of, d.Class, d.Code, string(box), d.Blind, d.Operator, d.Comment, micros(d.At), int64(d.Revision), d.Bulk); err != nil {
 		return fmt.Errorf("write disposition: %w", err)
 	}
 	r.Dispositions = append(r.Dispositions, d)

@@ -20,6 +20,7 @@ type partRow struct {
 	supersededBy int64              // n of a run that surely is a later measurement; 0: none is
 	overruled    int64              // see stats.CountPart; only flushSums writes it
 	stored       partCount          // what it counted as when it was read
+	hadLeftQueue bool               // leftQueue, as the row has it
 	inspection.Part
 }
 
@@ -41,6 +42,7 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 		p.Views = append(p.Views, inspection.ViewTally{View: v.View, Frames: v.Frames})
 	}
 	p.stored = p.count()
+	p.hadLeftQueue = p.leftQueue()
 	return &p, nil
 }
 
@@ -236,7 +238,7 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 	if err != nil {
 		return fmt.Errorf("write a part: %w", err)
 	}
-	return nil
+	return t.syncQueue(p)
 }
 
 // closeBatch is how many parts are closed in one transaction, for which frames wait.

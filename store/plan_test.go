@@ -41,6 +41,8 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"verdicts, both": {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail, inspection.Review}, Simulated: inspection.SimulatedInclude}, "results_verdict (simulated=? AND effective_verdict=? AND received"},
 		"class":          {inspection.Query{DefectClass: "c", From: from}, "PRIMARY KEY (class=? AND "},
 		"open":           {inspection.Query{Open: true}, "results_open (simulated=? AND received"},
+		"held":           {inspection.Query{Held: true}, "results_held (simulated=? AND received"},
+		"decided":        {inspection.Query{Decided: true}, "results_reviewed (simulated=? AND received"},
 		"open, both":     {inspection.Query{Open: true, Simulated: inspection.SimulatedInclude, Recipe: "x"}, "results_open (simulated=? AND received"},
 	} {
 		for _, ascending := range []bool{false, true} {

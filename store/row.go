@@ -35,7 +35,8 @@ func judgementsOf(result string) string {
 const resultColumns = `r.n, r.image_node, r.id, r.line, r.station, r.camera, r.session, r.seq, r.stub, r.attempt, r.view, r.reference,
 	r.serial, r.run_id, r.lot, r.work_order, r.product, r.recipe, r.captured_at, r.encoder, r.budget_ns, r.simulated,
 	r.image_format, r.pixel_format, r.width, r.height, r.stride, r.image_size, r.image_sha256, r.image_ref, r.image_state,
-	r.effective_verdict, r.effective_source, r.effective_reason, r.received, r.recorded, r.revision, r.image_xxh128, r.part, r.duplicate`
+	r.effective_verdict, r.effective_source, r.effective_reason, r.received, r.recorded, r.revision, r.image_xxh128, r.part, r.duplicate,
+	r.superseded`
 
 // row is a row of results with its evidence.
 type row struct {
@@ -98,7 +99,7 @@ func scanResult(rows *sql.Rows) (*row, error) {
 		&f.View, &f.Reference, &f.Serial, &f.RunID, &f.Lot, &f.WorkOrder, &f.Product, &f.Recipe, timeColumn{&f.CapturedAt},
 		&encoder, &budget, &f.Simulated, textColumn{&im.Format}, &im.PixelFormat, &im.Width, &im.Height, &im.Stride, &im.Size,
 		&im.SHA256, &im.Ref, &r.imageState, textColumn{&e.Verdict}, textColumn{&e.Source}, &e.Reason,
-		timeColumn{&r.Received}, timeColumn{&r.Recorded}, &r.Revision, &im.XXH128, &r.part, &r.duplicate)
+		timeColumn{&r.Received}, timeColumn{&r.Recorded}, &r.Revision, &im.XXH128, &r.part, &r.duplicate, &r.Superseded)
 	if err != nil {
 		return nil, fmt.Errorf("read a result: %w", err)
 	}
@@ -244,7 +245,7 @@ func readAnnounced(ctx context.Context, q querier, list string, byN map[int64]*r
 }
 
 func readDispositions(ctx context.Context, q querier, list string, byN map[int64]*row) error {
-	rows, err := q.QueryContext(ctx, `SELECT result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision FROM dispositions
+	rows, err := q.QueryContext(ctx, `SELECT result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk FROM dispositions
 		WHERE result IN (SELECT value FROM json_each(?1)) ORDER BY result, n`, list)
 	if err != nil {
 		return fmt.Errorf("read dispositions: %w", err)
@@ -253,7 +254,7 @@ func readDispositions(ctx context.Context, q querier, list string, byN map[int64
 		var n int64
 		var d inspection.Disposition
 		if err := rows.Scan(&n, &d.ID, &d.Kind, &d.Judgement, &d.DefectID, &d.Of, &d.Class, &d.Code, jsonColumn{&d.Box}, &d.Blind,
-			&d.Operator, &d.Comment, timeColumn{&d.At}, &d.Revision); err != nil {
+			&d.Operator, &d.Comment, timeColumn{&d.At}, &d.Revision, &d.Bulk); err != nil {
 			return fmt.Errorf("read a disposition: %w", err)
 		}
 		byN[n].Dispositions = append(byN[n].Dispositions, d)

@@ -25,6 +25,7 @@ classes:
   spur:      {review_at: 0.3, reject_at: 0.49, severity: 3, label: {en: Spur, zh-CN: 毛刺}}
   copper:    {review_at: 0.3, reject_at: 0.49, severity: 3, label: {en: Spurious copper, zh-CN: 残铜}}
   pin-hole:  {review_at: 0.3, reject_at: 0.49, severity: 2, label: {en: Pinhole, zh-CN: 针孔}}
+noun: {en: board, zh-CN: 板}
 views: [top]
 keep: {pass: all}
 `

@@ -25,6 +25,9 @@ func (a *app) dispositionTable(result *assayv1.Result) error {
 	return a.Table("  AT\tBY\tDISPOSITION\tTARGET\tCOMMENT", func(w io.Writer) {
 		for _, d := range r.Dispositions {
 			kind := string(d.Kind)
+			if d.Bulk != "" {
+				kind += " (bulk)"
+			}
 			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
 				kind += " (withdrawn)"
 			}

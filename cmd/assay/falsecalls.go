@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/imagefile"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -81,6 +82,11 @@ func (a *app) saveFalseCalls(ctx context.Context, client assayv1.ResultServiceCl
 func falselyCalled(r *assayv1.Result) bool {
 	if r.GetEffective().GetVerdict() != assayv1.Verdict_VERDICT_PASS {
 		return false
+	}
+	res := proto.ToResult(r)
+	if individual := inspection.IndividualDispositions(res.Dispositions); len(individual) < len(res.Dispositions) &&
+		inspection.Effective(res.Judgements, res.Announced, individual).Verdict != inspection.Pass {
+		return false // it passed by a bulk decision
 	}
 	for _, j := range r.GetJudgements() {
 		called := j.GetVerdict() == assayv1.Verdict_VERDICT_REVIEW || j.GetVerdict() == assayv1.Verdict_VERDICT_FAIL

@@ -38,6 +38,7 @@ func (f *resultFlags) register(cmd *cobra.Command) {
 	}
 	flags.StringSliceVar(&f.verdicts, "verdict", nil, "only these effective verdicts: PASS, FAIL, REVIEW, UNDETERMINED")
 	flags.BoolVar(&f.filter.Open, "open", false, "only results that await review")
+	flags.BoolVar(&f.filter.Held, "held", false, "only results that an operator held for an engineer, with the note")
 	f.period.register(flags)
 	flags.StringVar(&f.simulated, "simulated", "exclude", "simulated frames (eval, replay, benchmarks): exclude, only or include")
 }

@@ -119,11 +119,11 @@ func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClien
 			break
 		}
 	}
-	return a.printResults(rows, req.GetCursor())
+	return a.printResults(rows, req.GetCursor(), req.GetFilter().GetHeld())
 }
 
 // printResults prints a page, and the cursor of the next one.
-func (a *app) printResults(rows []*assayv1.Result, next string) error {
+func (a *app) printResults(rows []*assayv1.Result, next string, held bool) error {
 	if a.JSON {
 		for _, r := range rows {
 			if err := a.PrintProto(r); err != nil {
@@ -139,17 +139,25 @@ func (a *app) printResults(rows []*assayv1.Result, next string) error {
 		fmt.Fprintln(a.Out, "No result matches. Simulated ones are shown with --simulated include.")
 		return nil
 	}
-	cells := make([][]string, len(rows))
-	for i, r := range rows {
-		cells[i] = resultRow(r)
+	table := a.resultTable
+	if held {
+		table = a.heldTable
 	}
-	if err := a.PrintGrid(resultColumns(), cells); err != nil {
+	if err := table(rows); err != nil {
 		return err
 	}
 	if next != "" {
 		fmt.Fprintf(a.Out, "More match: continue with --cursor %s, or see --all.\n", next)
 	}
 	return nil
+}
+
+func (a *app) resultTable(rows []*assayv1.Result) error {
+	cells := make([][]string, len(rows))
+	for i, r := range rows {
+		cells[i] = resultRow(r)
+	}
+	return a.PrintGrid(resultColumns(), cells)
 }
 
 func (a *app) watchResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.WatchResultsRequest) error {
@@ -261,6 +269,9 @@ func (a *app) describeResult(r *assayv1.Result) error {
 			if row[1] != "" {
 				fmt.Fprintf(w, "%s\t%s\n", row[0], cli.Plain(row[1]))
 			}
+		}
+		if r.GetSuperseded() {
+			fmt.Fprintln(w, "superseded\tby a later run: it awaits no review")
 		}
 		if r.GetIsSimulated() {
 			fmt.Fprintln(w, "simulated\tyes")

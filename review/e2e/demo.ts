@@ -9,7 +9,13 @@ import { dwell } from '../src/sight.ts'
 import type { ListResults } from '../src/wire.ts'
 
 /** For what hangs: a busy machine is slow, and that is no fault. Milliseconds. */
-export const patience = 15 * 60_000
+export const patience = Number(process.env.REVIEW_PATIENCE ?? 15 * 60_000)
+
+/** A file that is run by its name is run at full size. */
+export const full = !!process.env.REVIEW_FULL
+
+/** The noun of the demo's recipe. */
+export const board = { en: 'board', 'zh-CN': '板' }
 
 export interface Demo {
   address: string
@@ -72,14 +78,16 @@ export async function startDemo(boards: number, env = unmeasured, faulty = true)
 const counted = (text: string) => new Map([...text.matchAll(/(\d+) ([\w-]+)/g)].map(m => [m[2], Number(m[1])] as const))
 
 /** A page of a browser that has never been here. With a name, somebody has already said who decides. */
-export async function newPage(demo: Demo, name = '', options: BrowserContextOptions = {}): Promise<Page> {
+export async function newPage(demo: Pick<Demo, 'browser'>, name = '', options: BrowserContextOptions = {}): Promise<Page> {
   const context = await demo.browser.newContext({ viewport: { width: 1280, height: 1024 }, ...options })
   context.setDefaultTimeout(patience)
   if (name) await context.addInitScript(who => localStorage.setItem('assay.operator', `${Date.now()} ${who}`), name)
+  // A context that is closed leaves its claim behind. The same person's next page takes it over.
+  await context.addInitScript(() => { if (location.host) sessionStorage.setItem('assay.client', 'test') })
   return context.newPage()
 }
 
-export const listed = async (demo: Demo, query: string) => await (await fetch(`${demo.address}v1/results?${query}`)).json() as ListResults
+export const listed = async (demo: Pick<Demo, 'address'>, query: string) => await (await fetch(`${demo.address}v1/results?${query}`)).json() as ListResults
 
 /** Waits, by the page's own clock, until its picture has been on the screen for long enough to decide. */
 export const look = (page: Page) => page.waitForFunction(dwell => {

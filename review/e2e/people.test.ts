@@ -1,24 +1,33 @@
 // Only what a person meant, of what that person saw, is recorded. Events that must come fast are made inside the page,
 // in one task and with their own timestamps, so that a busy machine cannot stretch them.
+import { execFile } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { dwell } from '../src/sight.ts'
-import { texts } from '../src/text.ts'
-import { listed, look, newPage, patience, press, settle, startDemo, type Demo } from './demo.ts'
+import { textsFor } from '../src/text.ts'
+import { board, full, listed, look, newPage, patience, press, settle, startBrowser, startDemo, type Demo } from './demo.ts'
 
 vi.setConfig({ testTimeout: patience })
-const t = texts.en, slowly = { timeout: patience }
+const t = textsFor('en', board), slowly = { timeout: patience }
 let demo: Demo
 beforeAll(async () => {
   demo = await startDemo(12)
   expect((await listed(demo, 'open=true')).left).toBeGreaterThan(5)
 }, patience)
-afterEach(async () => { for (const c of demo.browser.contexts()) await c.close() }, patience)
+afterEach(async () => {
+  for (const c of demo.browser.contexts()) await c.close()
+  for (const { id } of (await listed(demo, 'open=true')).results) {
+    for (const who of ['Anna', 'engineer']) await fetch(`${demo.address}v1/results/${id}/claim?operator=${who}&client=test`, { method: 'DELETE' })
+  }
+}, patience)
 afterAll(() => demo?.end(), patience)
 
-async function open(name: string): Promise<Page> {
-  const page = await newPage(demo, name)
-  await page.goto(`${demo.address}?lang=en`)
+async function open(name: string, fragment = '', browser = demo.browser): Promise<Page> {
+  const page = await newPage({ browser }, name)
+  await page.goto(`${demo.address}?lang=en#${fragment}`)
   await look(page)
   return page
 }
@@ -52,6 +61,9 @@ test('a scan decides nothing, presses no button, and opens the board with its se
   const serial = (await listed(demo, 'open=true')).results[0].frame!.serial
   await burst(page, [...serial, 'Enter'])
   await expect.poll(() => serialOn(page), slowly).toBe(serial)
+  await page.waitForURL(u => u.hash === `#results?serial=${serial}`)
+  expect(await page.getByLabel(t.findSerial).inputValue()).toBe(serial)
+  await page.goBack()
   expect(await decided(page)).toBe(t.decided(0))
 })
 
@@ -90,7 +102,7 @@ test("yesterday's decision is asked again, and overrules the engineer only on pu
   await context.setOffline(true)
   await press(evening, 'Shift+KeyF')
   await evening.close()
-  await press(await open('engineer'), 'Shift+KeyD')
+  await press(await open('engineer', `results?serial=${serial}`), 'Shift+KeyD')
   await expect.poll(() => recorded(serial), slowly).toEqual(['judged_bad by engineer'])
 
   await context.setOffline(false)
@@ -111,6 +123,9 @@ test("yesterday's decision is asked again, and overrules the engineer only on pu
 
 test('of two people at one board the later one is asked', async () => {
   const li = await open('Li'), anna = await open('Anna'), serial = await serialOn(li)
+  expect(await serialOn(anna)).not.toBe(serial)
+  await anna.locator('.item', { hasText: serial }).click()
+  await anna.getByText(t.claimedBy('Li')).waitFor()
   await press(li, 'd')
   await expect.poll(() => recorded(serial), slowly).toEqual(['real by Li'])
   await press(anna, 'f')
@@ -135,4 +150,55 @@ test('a translator that ignores translate="no" leaves no old text on the page', 
     await Promise.all([press(plain, key), press(translated, key)])
     await vi.waitFor(async () => expect(await read(translated)).toEqual(await read(plain)), slowly)
   }
+})
+
+const parts = full ? 200 : 12
+
+/** Sends the demo's defective boards again as parts of lot SHIFT, at a rate in frames a second. */
+async function produce(first: number, count: number, rate: number): Promise<void> {
+  const boards = (await listed(demo, 'ascending=true&page_size=12')).results.filter(r => r.judgements[0].verdict === 'VERDICT_FAIL')
+  const images = await Promise.all(boards.map(async r => Buffer.from(await (await fetch(`${demo.address}v1/results/${r.id}/image`)).arrayBuffer())))
+  const folder = join(demo.dir, `shift-${first}`), rows = ['file,reference']
+  mkdirSync(folder)
+  for (let n = first; n < first + count; n++) {
+    writeFileSync(join(folder, `SHIFT-${1000 + n}.jpg`), images[n % images.length])
+    rows.push(`SHIFT-${1000 + n}.jpg,${boards[n % boards.length].frame!.reference}`)
+  }
+  writeFileSync(join(folder, 'frames.csv'), rows.join('\n'))
+  await promisify(execFile)('../bin/assay', ['stream', '--addr', demo.grpc, '--recipe', 'demo-board', '--view', 'top', '--lot', 'SHIFT', '--budget', '10m', '--rate', `${rate}`, folder])
+}
+
+test(`two browsers clear ${parts} parts while the line goes on: none is decided twice, none left out`, async ({ onTestFinished }) => {
+  const second = await startBrowser()
+  onTestFinished(() => second.close())
+  await produce(0, parts / 4, 0)
+  const pages = await Promise.all([open('Li', '?lot=SHIFT'), open('Anna', '?lot=SHIFT', second)]), began = performance.now()
+  // Attempts count too: the node refuses the second decision on a part, but the work was done twice.
+  const attempts = new Map<string, string>()
+  let lists = 0
+  const work = async (page: Page) => {
+    page.on('request', r => {
+      if (r.url().endsWith('/dispositions')) attempts.set(r.postData()!, r.url())
+      if (r.url().includes('open=true')) lists++
+    })
+    while (attempts.size < parts) {
+      expect(new Set(attempts.values()).size, 'parts that were decided').toBe(attempts.size)
+      const ready = await page.evaluate(dwell => {
+        const { picture, since } = document.querySelector('footer')!.dataset
+        return picture === 'drawn' && performance.now() > Number(since) + dwell
+      }, dwell)
+      if (ready) await page.keyboard.press('Shift+KeyD')
+      await settle(page)
+    }
+    await page.getByText(t.noMatch).waitFor()
+  }
+  await Promise.all([produce(parts / 4, parts * 3 / 4, 2), ...pages.map(work)])
+
+  await expect.poll(async () => (await listed(demo, 'lot=SHIFT&open=true')).left, slowly).toBe(0)
+  const { results } = await listed(demo, 'lot=SHIFT&page_size=1000')
+  expect(results.map(r => r.dispositions.length)).toEqual(Array(parts).fill(1))
+  expect(attempts.size).toBe(parts)
+  const [li, anna] = ['Li', 'Anna'].map(who => results.filter(r => r.dispositions[0].operator === who).length)
+  expect(Math.min(li, anna)).toBeGreaterThan(0)
+  console.log(`${results.length} parts, ${attempts.size} decisions (Li ${li}, Anna ${anna}) in ${((performance.now() - began) / 1000).toFixed(0)} s; the queue was listed ${lists} more times`)
 })

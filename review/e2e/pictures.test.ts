@@ -1,6 +1,6 @@
 // The pictures of docs/review.md: scripts/web.sh pictures.
 import { afterAll, beforeAll, describe, test } from 'vitest'
-import { newPage, patience, press, startDemo, type Demo } from './demo.ts'
+import { look, newPage, patience, press, startDemo, type Demo } from './demo.ts'
 
 const folder = process.env.REVIEW_PICTURES
 
@@ -17,7 +17,8 @@ describe.skipIf(!folder)('pictures', () => {
     await page.goto(`${demo.address}?${query}`)
     await page.locator('.def').first().waitFor()
     await press(page, ...keys)
-    await page.waitForLoadState('networkidle')
+    await look(page)
+    await page.waitForFunction(() => [...document.images].every(i => i.complete))
     await page.screenshot({ path: `${folder}/${name}.png` })
   })
 })

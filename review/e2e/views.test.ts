@@ -1,11 +1,11 @@
 // Every view of the page, in both languages and themes: it says what is so and what to do next, axe finds nothing, and
 // what is pressed is large enough for a finger. The node behind it is a demo's; the tests change what it answers.
-import { AxeBuilder } from '@axe-core/playwright'
 import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { texts, type Language, type Text } from '../src/text.ts'
+import { texts, textsFor, type Language, type Text } from '../src/text.ts'
 import type { Result } from '../src/wire.ts'
-import { listed, look, newPage, patience, press as pressKeys, startDemo, type Demo } from './demo.ts'
+import { audit } from './audit.ts'
+import { board, listed, look, newPage, patience, press as pressKeys, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo, boards: Result[]
 beforeAll(async () => {
@@ -19,7 +19,16 @@ const json = (r: Route, body: unknown, status = 200) => r.fulfill({ status, json
 /** The node answers with these boards, wherever it is asked for results. */
 async function answers(page: Page, results: Result[], left = results.length): Promise<void> {
   await page.route(/\/v1\/results\?/, r => json(r, { results, nextCursor: '', left }))
-  await page.route(/\/v1\/results\/[^/]+$/, r => json(r, { result: results.find(b => r.request().url().endsWith(b.id)) }))
+  await page.route(/\/v1\/results\/\w+$/, r => json(r, { result: results.find(b => r.request().url().endsWith(b.id)) }))
+}
+
+/** The node's stream sends these events, at each attempt to connect. */
+const streams = (page: Page, event: string, all: unknown[]) => page.route('**/v1/results/watch?*', r =>
+  r.fulfill({ contentType: 'text/event-stream', body: all.map(data => `id: 1\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`).join('') }))
+
+async function notReady(page: Page, reasons: string[]): Promise<void> {
+  await page.route('**/readyz', r => json(r, { ready: false, reasons }, 503))
+  await streams(page, 'health', [{ ready: false, reasons }])
 }
 const changed = (change: (r: Result) => void) => boards.map(b => { const c = structuredClone(b); change(c); return c })
 const picture = (state: string, format = 'IMAGE_FORMAT_PNG') => (p: Page) => answers(p, changed(r => Object.assign(r.image!, { state, format })))
@@ -30,6 +39,8 @@ interface View {
   node?(page: Page): Promise<unknown>
   /** What the operator does there. */
   act?(page: Page): Promise<unknown>
+  /** No recipe gives its noun. */
+  plain?: boolean
   says?(t: Text): string[]
 }
 
@@ -59,7 +70,7 @@ const views: View[] = [
   { name: 'all keys', act: press('?'), says: t => [t.kUndo] },
   { name: 'a note', act: press('KeyN'), says: t => [t.noteHow] },
   {
-    name: 'the nodes', act: p => p.locator('.live').click(), says: t => [t.nodeWaiting, 'node-2', '12 ms', 'bring its files there'],
+    name: 'the nodes', async act(p) { await p.locator('.live').click(); await p.locator('dialog summary').click() }, says: t => [t.nodeWaiting, 'node-2', '12 ms', 'bring its files there'],
     node: p => p.route('**/v1/members', r => json(r, {
       members: [{ name: 'node-2', version: '1', draining: false, load: { waiting: 3, inFlight: 4, threads: 2, wait: '0.012s' } }, { name: 'node-3', version: '1', draining: true, load: null }],
       warnings: [], differences: ['recipe a is not on node-3: bring its files there'],
@@ -90,7 +101,7 @@ const views: View[] = [
     async act(p) { await press('Digit0', 'KeyH', 'KeyL')(p); await p.locator('.mask').first().waitFor({ state: 'attached' }); await p.locator('.heatmap').waitFor() }, says: t => [t.heatmap],
   },
   { name: 'nothing to do', node: p => answers(p, []), says: t => [t.idle, t.idleNext] },
-  { name: 'a board without defects', node: p => answers(p, changed(r => { r.judgements = []; r.announced = [] })), act: press('KeyF'), says: t => [t.noDefects, t.noCall] },
+  { name: 'a board without defects', plain: true, node: p => answers(p, changed(r => { r.judgements = []; r.announced = [] })), act: press('KeyF'), says: t => [t.noDefects, t.noCall] },
   { name: 'a picture that is being written', node: picture('IMAGE_STATE_PENDING'), says: t => [t.pending, t.pendingNext] },
   { name: 'a picture that was given up', node: picture('IMAGE_STATE_SHED'), says: t => [t.shed, t.shedNext] },
   { name: 'a picture that is lost', node: picture('IMAGE_STATE_LOST'), says: t => [t.lost, t.lostNext] },
@@ -99,7 +110,7 @@ const views: View[] = [
     act: p => p.waitForFunction(() => document.querySelector<HTMLElement>('.pic')?.dataset.source?.endsWith('/view') && document.querySelector<HTMLImageElement>('.pic img')?.complete),
   },
   { name: 'a picture that does not come', node: p => p.route('**/image', r => r.abort()), says: t => [t.unreadable, t.unreadableNext] },
-  { name: 'a node that does not judge', node: p => p.route('**/readyz', r => json(r, { ready: false, reasons: ['draining'] }, 503)), says: t => [t.notReadyLong, 'draining', t.notReadyNext] },
+  { name: 'a node that does not judge', node: p => notReady(p, ['draining']), act: p => p.locator('.banner summary').click(), says: t => [t.notReadyLong, 'draining', t.notReadyNext] },
   {
     name: 'a node that is gone, with a word on its way', says: t => [t.awayNext, t.sending(1)],
     async act(p) { await look(p); await p.context().setOffline(true); await pressKeys(p, 'KeyF') },
@@ -121,7 +132,12 @@ const views: View[] = [
     },
     async act(p) { await pressKeys(p, 'KeyF'); await p.locator('.me').click() },
   },
-  { name: 'new boards', says: t => [t.arrived(2)], async act(p) { await answers(p, [...changed(() => {}), ...changed(r => { r.id += 'x' }).slice(0, 2)]) } },
+  {
+    name: 'the grid', says: t => [t.bulkMeans],
+    async act(p) { await p.locator('.finder > [aria-pressed]').click(); await p.locator('.bulk .plain').first().click(); await p.locator('.bulk .f').click() },
+  },
+  // Behind a proxy that lets no stream through, the page lists again.
+  { name: 'new boards', says: t => [t.arrived(2)], node: p => p.route('**/v1/results/watch?*', r => r.abort()), async act(p) { await answers(p, [...changed(() => {}), ...changed(r => { r.id += 'x' }).slice(0, 2)]) } },
 ]
 
 // Two looks at each view are enough for both languages and both themes: no colour depends on the language.
@@ -134,27 +150,17 @@ test.each(views)('$name', { timeout: patience }, async view => {
     await page.goto(`${demo.address}?theme=${theme}&lang=${language}`)
     await page.locator('.def, .idle h1, .strip p').first().waitFor()
     await view.act?.(page)
-    for (const words of view.says?.(texts[language]) ?? []) await page.getByText(words).first().waitFor()
+    for (const words of view.says?.(textsFor(language, view.plain ? {} : board)) ?? []) await page.getByText(words).first().waitFor()
     if (process.env.REVIEW_SCREENSHOTS) await page.screenshot({ path: `${process.env.REVIEW_SCREENSHOTS}/${view.name} ${language}.png` })
-    // Legacy mode spares a second page for frames, which ours has none of: half the time.
-    const { violations } = await new AxeBuilder({ page }).setLegacyMode(true).options({ resultTypes: ['violations'] }).analyze()
-    found.push(...violations.flatMap(v => v.nodes.map(n => `${language}, ${theme}: ${v.id}: ${n.target} ${n.failureSummary}`)), ...await page.evaluate(small))
+    found.push(...(await audit(page)).map(fault => `${language}, ${theme}: ${fault}`))
     await page.context().close()
   }
   expect(found.join('\n')).toBe('')
 })
 
-/** Names what is pressed and is smaller than a finger, 44 px, and what the window cuts off. */
-function small(): string[] {
-  return [...document.querySelectorAll<HTMLElement>('button, input, a')].flatMap(e => {
-    const { width, height } = (e.closest('label') ?? e).getBoundingClientRect()
-    return width === 0 || (width >= 43.5 && height >= 43.5) ? [] : [`too small for a finger: ${e.className} ${e.textContent} ${width} x ${height}`]
-  }).concat([...document.querySelectorAll('.top, .tools, .keys, .why')].filter(e => e.scrollWidth > e.clientWidth || e.getBoundingClientRect().right > innerWidth).map(e => `does not fit: ${e.className}`))
-}
-
 test('a picture that was given up since the list came says so', { timeout: patience }, async () => {
   const page = await newPage(demo, 'Li Na')
-  await page.route(/\/v1\/results\/[^/]+$/, r => json(r, { result: changed(b => { b.image!.state = 'IMAGE_STATE_SHED' }).find(b => r.request().url().endsWith(b.id)) }))
+  await page.route(/\/v1\/results\/\w+$/, r => json(r, { result: changed(b => { b.image!.state = 'IMAGE_STATE_SHED' }).find(b => r.request().url().endsWith(b.id)) }))
   await page.route('**/image', r => json(r, { message: 'gone' }, 410))
   await page.goto(`${demo.address}?lang=en`)
   await page.getByText(texts.en.shed).waitFor()
@@ -202,7 +208,7 @@ test('text from outside never becomes markup', { timeout: patience }, async () =
   await page.route('**/recipes/*/revisions/*', async r => json(r, { recipe: {
     references: [], pxPerMm: {}, classes: Object.fromEntries(payloads.map(text => [text, { reviewAt: 0.3, rejectAt: 0.5, labels: { en: text } }])),
   } }))
-  await page.route('**/readyz', r => json(r, { ready: false, reasons: payloads }, 503))
+  await notReady(page, payloads)
   await page.goto(`${demo.address}?lang=en`)
   for (const text of payloads) {
     await expect.poll(() => page.getByTestId('serial').textContent(), { timeout: patience }).toBe(text)

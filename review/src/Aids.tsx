@@ -1,7 +1,8 @@
 import type { MouseEvent } from 'react'
 import type { Board } from './board.ts'
 import { useStation } from './context.ts'
-import { pictureOf, referenceOf } from './node.ts'
+import { pictureOf, type Source } from './node.ts'
+import { useFailure } from './useImage.ts'
 import type { Look } from './useLook.ts'
 import { scaleBar, whole } from './view.ts'
 
@@ -15,10 +16,10 @@ export function ScaleBar({ board, look }: { board: Board; look: Look }) {
 }
 
 /** The whole board, small: all its defects, and which part of it is in view. A click looks there. */
-export function Minimap({ board, call, look: { view, size, picture, centre } }: { board: Board; call: number; look: Look }) {
-  const { t } = useStation()
+export function Minimap({ board, template, call, look: { view, size, picture, centre } }: { board: Board; template?: Source; call: number; look: Look }) {
+  const { t } = useStation(), [failed, setFailed] = useFailure()
   if (picture.width <= 1 || board.result.image?.state !== 'IMAGE_STATE_KEPT' || view.zoom < 1.1 * whole(picture, size).zoom) return null
-  const scale = 150 / Math.max(picture.width, picture.height) // CSS pixels of the map for one of the picture
+  const scale = Math.min(150, size.width / 3) / Math.max(picture.width, picture.height) // CSS pixels of the map for one of the picture
   const go = (e: MouseEvent<HTMLButtonElement>) => {
     const at = e.currentTarget.getBoundingClientRect()
     centre((e.clientX - at.left) / scale, (e.clientY - at.top) / scale)
@@ -26,7 +27,7 @@ export function Minimap({ board, call, look: { view, size, picture, centre } }: 
   const w = size.width / view.zoom, h = size.height / view.zoom
   return <button className="map" aria-label={t.map} onClick={go} style={{ width: picture.width * scale, height: picture.height * scale }}>
     {/* The reference's is the same for all boards, and here at once. */}
-    <img alt="" draggable={false} src={(referenceOf(board.result) ?? pictureOf(board.result)).map} />
+    {!failed && <img alt="" draggable={false} src={(template ?? pictureOf(board.result)).map} onError={() => setFailed(true)} />}
     <svg viewBox={`0 0 ${picture.width} ${picture.height}`} aria-hidden="true">
       {board.calls.map((c, i) => <circle key={i} cx={(c.box.x1 + c.box.x2) / 2} cy={(c.box.y1 + c.box.y2) / 2} r={(i === call ? 5 : 3) / scale} className={`on-${c.verdict}`} />)}
       <rect x={view.x - w / 2} y={view.y - h / 2} width={w} height={h} />

@@ -1,3 +1,4 @@
+import { Advice } from './Advice.tsx'
 import { useStation } from './context.ts'
 import { WaitingBoards } from './WaitingBoards.tsx'
 
@@ -9,7 +10,7 @@ export function Banner({ teaching }: { teaching: boolean }) {
     const since = new Date(s.awaySince).toLocaleTimeString(language === 'zh' ? 'zh-CN' : 'en-GB')
     lines.push(<p key="away"><b>{t.awayLong(since)}</b> {t.awayNext} <button className="plain" onClick={() => station.retry()}>{t.tryAgain}</button></p>)
   } else if (s.ready && !s.ready.ready && !teaching) { // no node judges before its first product
-    lines.push(<p key="ready"><b>{t.notReadyLong}</b> {s.ready.reasons.join(' ')} {t.notReadyNext}</p>)
+    lines.push(<div key="ready"><b>{t.notReadyLong}</b> {t.notReadyNext}<Advice lines={s.ready.reasons} /></div>)
   }
   for (const who of new Set(s.ofOthers.map(o => o.operator))) {
     lines.push(<p key={`of ${who}`}>{t.ofOther(s.ofOthers.filter(o => o.operator === who).length, who)}</p>)

@@ -4,7 +4,7 @@ import { useStation } from './context.ts'
 import { Dialog } from './dialogs.tsx'
 import { Mark, Said } from './icons.tsx'
 import type { Saying } from './outbox.ts'
-import type { Overruling } from './station.ts'
+import type { Overruling } from './snapshot.ts'
 import { Words } from './Why.tsx'
 
 /** The board changed between a decision and its arrival at the node. */

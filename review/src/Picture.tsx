@@ -31,6 +31,7 @@ function Whole({ source, look: { view }, shift = { x: 0, y: 0 }, hidden, classNa
     <img alt="" draggable={false} src={source.url} decoding="sync" fetchPriority="high" onError={onError}
       onLoad={e => { onSize?.({ width: e.currentTarget.naturalWidth, height: e.currentTarget.naturalHeight }); onDrawn?.(true) }}
       style={{
+        ...source.stretched && source.size,
         transform: `scale(${view.zoom}) translate(${shift.x - view.x}px,${shift.y - view.y}px)`,
         imageRendering: view.zoom * devicePixelRatio > 1 ? 'pixelated' : 'auto', // closer than that, a pixel is a square
       }} /></div>

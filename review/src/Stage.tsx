@@ -1,49 +1,54 @@
-import { useEffect, useRef, useState, type PointerEvent, type ReactNode } from 'react'
+import { useEffect, useRef, useState, type ComponentProps, type PointerEvent, type ReactNode } from 'react'
 import { Minimap, ScaleBar } from './Aids.tsx'
 import type { Board } from './board.ts'
 import { useStation } from './context.ts'
+import { Heatmap } from './Heatmap.tsx'
 import { path } from './mask.ts'
-import { heatmapURL, pictureOf, referenceOf } from './node.ts'
+import { pictureOf } from './node.ts'
 import { Picture } from './Picture.tsx'
+import { useFailure, usePendingImage } from './useImage.ts'
 import type { Look } from './useLook.ts'
+import type { Reference } from './useReference.ts'
 import { under, type Size, type View } from './view.ts'
 import type { Box } from './wire.ts'
 
 export interface Layers { boxes: boolean; heatmap: boolean; difference: boolean; reference: boolean; light: Light }
 export interface Light { brightness: number; contrast: number; invert: boolean; heat: number }
 
-/** This board beside its reference, under one view. */
-export function Stage({ board, call, look, layers, drawing, onDrawn }: {
-  board: Board; call: number; look: Look; layers: Layers
+/** The part beside its reference, under one view. Without a reference it has the whole width. */
+export function Stage({ board, reference, call, look, layers, drawing, onDrawn }: {
+  board: Board; reference?: Reference; call: number; look: Look; layers: Layers
   /** The next thing that is drawn is a box, and no way to move the picture. */
   drawing: boolean; onDrawn(box: Box): void
 }) {
   const { t, station } = useStation()
   const [drawn, setDrawn] = useState<Box>()
   const { result } = board
-  const reference = referenceOf(result)
-  const facts = result.judgements.find(j => j.facts?.aligned)?.facts
+  const source = reference?.source, title = t[reference?.kind ?? 'reference']
+  const minimap = <Minimap board={board} template={reference?.kind === 'reference' ? source : undefined} call={call} look={look} />
+  const facts = reference?.kind === 'reference' ? result.judgements.find(j => j.facts?.aligned)?.facts : undefined
   const shift = { x: facts?.shiftX ?? 0, y: facts?.shiftY ?? 0 }
   const missed = [...station.said(board).missed.flatMap(w => w.box ?? []), ...(drawn ? [drawn] : [])]
   return <div className={drawing ? 'stage drawing' : 'stage'} {...useHand(look, drawing, setDrawn, onDrawn)}>
     <div className="pane" ref={look.pane}>
       <Lit light={layers.light}>
         <BoardPicture key={board.id} board={board} look={look} />
-        {reference && <Picture key={reference.url} source={reference} look={look} shift={shift} hidden={!layers.reference && !layers.difference}
+        {source && <Retried key={source.url} source={source} look={look} shift={shift} hidden={!layers.reference && !layers.difference}
           className={layers.reference ? 'instead' : 'difference'} />}
-        {layers.heatmap && <Heatmap board={board} look={look} opacity={layers.light.heat} />}
       </Lit>
+      {layers.heatmap && !layers.reference && <Heatmap key={board.id} board={board} look={look} opacity={layers.light.heat} />}
       <Marks board={board} call={call} look={look} all={layers.boxes} />
       <Missed boxes={missed} look={look} />
       <ScaleBar board={board} look={look} />
-      <span className="tag" key={`${layers.reference} ${layers.difference} ${board.id}`}>{layers.reference ? t.reference : layers.difference ? t.difference : t.board} <span data-testid="serial">{result.frame?.serial}</span></span>
+      <span className="tag" key={`${layers.reference} ${layers.difference} ${board.id} ${t.board}`}>{source && layers.reference ? title : source && layers.difference ? t.difference : t.board} <span data-testid="serial">{result.frame?.serial}</span></span>
+      {!reference && minimap}
     </div>
-    <div className="pane">
-      <Lit light={layers.light}>{reference && <Picture key={reference.url} source={reference} look={look} shift={shift} />}</Lit>
-      {reference ? <Marks board={board} call={call} look={look} all={false} /> : <p className="state"><span>{t.noReference}</span></p>}
-      <span className="tag">{t.reference}{facts && <span>{`${t.aligned}, ${signed(shift.x)} ${signed(shift.y)} px`}</span>}</span>
-      <Minimap board={board} call={call} look={look} />
-    </div>
+    {reference && <div className="pane">
+      <Lit light={layers.light}>{source && <Retried key={source.url} source={source} look={look} shift={shift} />}</Lit>
+      <Marks board={board} call={call} look={look} all={false} />
+      <span className="tag" key={title}>{title}<span>{facts ? `${t.aligned}, ${signed(shift.x)} ${signed(shift.y)} px` : reference.serial ?? ''}</span></span>
+      {minimap}
+    </div>}
   </div>
 }
 
@@ -53,18 +58,17 @@ const signed = (n: number) => (n <= -0.05 ? '−' : n >= 0.05 ? '+' : '') + Math
 const Lit = ({ light: { brightness, contrast, invert }, children }: { light: Light; children: ReactNode }) =>
   <div className="lit" style={{ filter: brightness === 1 && contrast === 1 && !invert ? undefined : `brightness(${brightness}) contrast(${contrast}) invert(${Number(invert)})` }}>{children}</div>
 
-function Heatmap({ board, look: { view, size }, opacity }: { board: Board; look: Look; opacity: number }) {
-  const area = board.result.judgements.find(j => j.heatmap)?.heatmap?.area
-  if (!area) return
-  const x = size.width / 2 + (area.x1 - view.x) * view.zoom, y = size.height / 2 + (area.y1 - view.y) * view.zoom
-  return <img alt="" draggable={false} src={heatmapURL(board.id)} className="heatmap"
-    style={{ opacity, width: area.x2 - area.x1, height: area.y2 - area.y1, transform: `translate(${x}px,${y}px) scale(${view.zoom})` }} />
+/** A reference image, fetched again after it has failed. */
+function Retried(props: ComponentProps<typeof Picture>) {
+  const { t } = useStation(), [failed, setFailed] = useFailure()
+  return failed ? !props.hidden && <p className="state">{t.unreadable}</p> : <Picture {...props} onError={() => setFailed(true)} />
 }
 
 /** The board's picture, or why there is none and what to do. */
 function BoardPicture({ board, look }: { board: Board; look: Look }) {
   const { t, s, station } = useStation()
-  const [failed, setFailed] = useState(false), [drawn, setDrawn] = useState(false)
+  const [failed, setFailed] = useFailure(), [drawn, setDrawn] = useState(false)
+  usePendingImage(board)
   const image = board.result.image
   const fault = image?.state === 'IMAGE_STATE_PENDING' ? [t.pending, t.pendingNext]
     : image?.state === 'IMAGE_STATE_SHED' ? [t.shed, t.shedNext]

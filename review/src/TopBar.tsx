@@ -1,7 +1,9 @@
 import { Moon, Sun } from 'lucide-react'
 import { useStation } from './context.ts'
 import { Logo } from './icons.tsx'
+import { isFiltered, paramsOf } from './lists.ts'
 import { useText } from './products/hooks.ts'
+import { href } from './route.ts'
 import type { useSettings } from './settings.ts'
 import type { Action, View } from './views.ts'
 
@@ -11,8 +13,8 @@ export function TopBar({ who, settings, mayTeach, at, views, actions, onAction, 
   const { t, s } = useStation(), p = useText()
   const state = s.awaySince ? 'away' : s.ready && !s.ready.ready ? 'notReady' : 'live'
   return <header className="top">
-    <span className="brand"><Logo />Assay</span>
-    <a className="tab" href="#" aria-current={at === 'queue'}>{t.title}<span className="count">{s.left}</span></a>
+    <span className="brand"><Logo /><span>Assay</span></span>
+    <a className="tab" href={s.scope.list === 'results' ? '#' : href(s.scope.list, paramsOf(s.scope))} aria-current={at === 'queue'}>{t.title}{!isFiltered(s.scope) && <span className="count">{s.left}</span>}</a>
     {views.map(v => <a key={v.name} className="tab" href={`#${v.name}`} aria-current={at === v.name}>{v.title[settings.language]}</a>)}
     {mayTeach && <a className="tab" href="#products" aria-current={at === 'products'}>{p.products}</a>}
     <span className="grow" />

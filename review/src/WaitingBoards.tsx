@@ -1,4 +1,5 @@
 import { useStation } from './context.ts'
+import { go } from './route.ts'
 
 const en = {
   waits: (serial: string, at: string) => `Board ${serial} is waiting at ${at}.`,
@@ -33,13 +34,13 @@ const removal = 'assay hermes remove'
 
 /** The boards that block a line. A reason without a text of its own shows the node's message. */
 export function WaitingBoards() {
-  const { s, station, language } = useStation()
+  const { s, language } = useStation()
   const t = language === 'zh' ? zh : en
   if (s.awaySince) return null
   return s.ready?.waiting?.map(b => <p key={`${b.line}/${b.station}`} title={b.detail}>
     <b>{t.waits(b.serial, `${b.line}/${b.station}`)}</b> {t.why[b.reason] ?? b.detail}{' '}
     {b.detail.includes(removal) && <>{t.confirm} <code>{removal}</code></>}
     {['REVIEW', 'GOOD_ONLY', 'INTERLOCK'].includes(b.reason) &&
-      <button className="plain" onClick={e => { e.currentTarget.blur(); void station.open(b.serial) }}>{t.open}</button>}
+      <button className="plain" onClick={e => { e.currentTarget.blur(); go('results', { serial: b.serial }) }}>{t.open}</button>}
   </p>)
 }

@@ -1,31 +1,39 @@
+import { Link } from 'lucide-react'
+import { Advice } from './Advice.tsx'
 import { authorOf, isOfCall, standing, verdictOf, type Board, type Call, type Word } from './board.ts'
 import { useStation } from './context.ts'
 import { Places } from './Places.tsx'
 import { Mark, Said } from './icons.tsx'
+import { href } from './route.ts'
+import { causeOf, localTime } from './text.ts'
 
 /** Why the board is here: the chosen defect against the recipe, what the line was told, and what people said. */
 export function Why({ board, call }: { board: Board; call: number }) {
-  const { t, station } = useStation()
+  const { t, s, station, language } = useStation()
   const { result } = board, c = board.calls[call], { frame, key } = result
   const judged = result.judgements.find(j => j.model?.name) ?? result.judgements[0]
-  const lighting = judged?.detail?.match(/lighting differs: .*$/)?.[0] // as inspection.LightingNote
+  const lighting = judged?.detail?.includes('lighting differs: ') // as inspection.LightingNote
   const told = result.announced[0]
   const out = told?.at ?? judged?.at
-  const { open, calls } = station.said(board)
+  const { open, calls, whole } = station.said(board), other = station.waits(board) && s.others.get(board.id)
   return <aside className="why" tabIndex={0} aria-label={t.why(t[board.verdict])}>
+    {other && <p className="hint" role="status">{t.claimedBy(other)}</p>}
+    {result.superseded && <p className="hint" role="status">{t.supersededLong}</p>}
+    {whole?.kind === 'inconclusive' && <p className="hint">{t.heldBy(authorOf(board, whole) ?? '…', whole.comment)}</p>}
     {c ? <Defect board={board} call={c} /> : <div><Mark verdict={board.verdict} /><h1>{frame?.serial || t.noSerial}</h1><p>{t.noDefects}</p></div>}
     {open && calls.length > 0 && !calls.includes(undefined) && <p className="hint" role="status">{t.stillOpen}</p>}
     <section><List rows={[
       [t.serial, frame?.serial], [t.lot, frame?.lot], [t.order, frame?.workOrder], [t.view, frame?.view], [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],
-    ]} /></section>
+      [t.time, result.received && localTime(result.received, language)],
+    ]} /><a className="tool" href={href('results', { serial: frame?.serial, id: board.id })}><Link size={15} /><span>{t.link}</span></a></section>
     <section><h2>{t.why(t[told ? verdictOf(told.verdict) : board.verdict])}</h2>
-      <p>{board.calls.length ? t.called(board.calls.filter(x => x.verdict === 'FAIL').length, board.calls.filter(x => x.verdict !== 'FAIL').length) : judged?.detail || t.unjudged}</p>
-      {board.calls.length > 0 && lighting && <p className="hint">{lighting}</p>}
+      <p>{board.calls.length ? t.called(board.calls.filter(x => x.verdict === 'FAIL').length, board.calls.filter(x => x.verdict !== 'FAIL').length) : causeOf(result, t)}</p>
+      {lighting && <p className="hint">{t.lighting}</p>}
       <List rows={[
         [t.recipe, judged?.recipe && `${judged.recipe.name}, ${judged.recipe.revision}`],
         [t.model, judged?.model?.name && `${judged.model.name}@${judged.model.version}`],
         [t.verdictAfter, out && result.received && duration(Date.parse(out) - Date.parse(result.received)) + (frame?.budget ? ` ${t.of} ${duration(1000 * parseFloat(frame.budget))}` : '')],
-      ]} /></section>
+      ]} /><Advice lines={[judged?.detail]} /></section>
     <Places board={board} box={c?.box} />
     <Words board={board} words={standing(board.words)} />
   </aside>
@@ -36,7 +44,7 @@ export function Words({ board, words }: { board: Board; words: Word[] }) {
   const { t, name } = useStation()
   return words.length > 0 && <section><h2>{t.words}</h2><ul className="words">{words.map(w => {
     const about = isOfCall(w.kind) ? board.calls.find(x => x.members.some(m => m.judgement === w.judgement && m.defectId === w.defectId))?.class : w.class
-    return <li key={w.id}><Said kind={w.kind} />{about && <span>{name(board, about)}</span>}<span className="dim">{authorOf(board, w)}</span>{w.comment && <q>{w.comment}</q>}</li>
+    return <li key={w.id}><Said kind={w.kind} />{about && <span>{name(board, about)}</span>}<span className="dim">{authorOf(board, w)}</span>{w.bulk && <span className="dim">{t.inBulk}</span>}{w.comment && <q>{w.comment}</q>}</li>
   })}</ul></section>
 }
 

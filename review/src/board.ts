@@ -16,6 +16,8 @@ export interface Word {
   class: string
   code: string
   box: wire.Box | null
+  /** Of a recorded one: the id of its bulk decision. */
+  bulk?: string
 }
 
 /** A called defect. A late or second judgement of the board finds the same defect again: then it has several members. */
@@ -57,7 +59,7 @@ export function toBoard(r: wire.Result): Board {
   return {
     id: r.id,
     calls: callsOf(r),
-    words: r.dispositions.map(d => ({ id: d.id, kind: d.kind as Kind, judgement: d.judgement, defectId: d.defectId, comment: d.comment, of: d.of, class: d.class, code: d.code, box: d.box })),
+    words: r.dispositions.map(d => ({ id: d.id, kind: d.kind as Kind, judgement: d.judgement, defectId: d.defectId, comment: d.comment, of: d.of, class: d.class, code: d.code, box: d.box, bulk: d.bulk })),
     verdict: verdictOf(r.effective?.verdict ?? ''),
     decided: r.effective?.source === 'SOURCE_OPERATOR',
     explained: spoke.length > 0 && r.announced.every(a => a.source === 'SOURCE_MODEL') && spoke.every(j =>
@@ -137,7 +139,7 @@ export function said(b: Board, sending: Word[]): Said {
   // Until the node has all words its verdict is guessed from them.
   const settled = onTheWay.length === 0 ? b.verdict === 'PASS' || b.decided
     : calls.some(w => w?.kind === 'real') || missed.length > 0 || b.explained
-  return { whole, calls, missed, open: !whole && (calls.includes(undefined) || !settled) }
+  return { whole, calls, missed, open: !whole && !b.result.superseded && (calls.includes(undefined) || !settled) }
 }
 
 export const authorOf = (b: Board, w: Word) => b.result.dispositions.find(d => d.id === w.id)?.operator

@@ -1,6 +1,7 @@
 import { createContext, useContext } from 'react'
 import type { Board } from './board.ts'
-import type { Snapshot, Station } from './station.ts'
+import type { Snapshot } from './snapshot.ts'
+import type { Station } from './station.ts'
 import type { Language, Text } from './text.ts'
 
 /** What every part of the page reads. */
@@ -9,6 +10,8 @@ export interface Shared {
   s: Snapshot
   t: Text
   language: Language
+  engineer: boolean
+  mayDecide: boolean
   /** What people call a class of this board's model. */
   name(b: Board, className: string): string
 }

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState, type FormEvent, type ReactNode } from 'react'
+import { Advice } from './Advice.tsx'
 import type { Board } from './board.ts'
 import { useStation } from './context.ts'
 import { node, user, type Me } from './node.ts'
@@ -121,6 +122,6 @@ export function Nodes({ onClose }: { onClose(): void }) {
     {all && <table><thead><tr>{[t.node, t.version, t.nodeWaiting, t.nodeJudging, t.nodeWait].map(h => <th key={h}>{h}</th>)}</tr></thead>
       <tbody>{all.members.map(m => <tr key={m.name}><td>{m.name}{m.draining && ` (${t.draining})`}</td><td>{m.version}</td>
         <td>{m.load?.waiting ?? '–'}</td><td>{m.load?.inFlight ?? '–'}</td><td>{m.load ? `${Math.round(1000 * parseFloat(m.load.wait ?? '0'))} ms` : '–'}</td></tr>)}</tbody></table>}
-    {all && [...all.warnings, ...all.differences].map(w => <p key={w}>{w}</p>)}
+    {all && <Advice lines={[...all.warnings, ...all.differences]} />}
     <button className="go" onClick={onClose}>{t.close}</button></Dialog>
 }

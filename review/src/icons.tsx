@@ -25,7 +25,7 @@ const meaning: Record<Kind, Verdict> = {
 
 export function Said({ kind }: { kind: Kind }) {
   const { t } = useStation()
-  return <Mark verdict={meaning[kind]}>{t[kind]}</Mark>
+  return <Mark verdict={meaning[kind]}>{kind === 'judged_good' || kind === 'judged_bad' ? t.bulk[kind] : t[kind]}</Mark>
 }
 
 export const Logo = () => <svg viewBox="0 0 24 24" aria-hidden="true">

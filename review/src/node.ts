@@ -1,6 +1,7 @@
 // The node's API as the page uses it: that of everybody else.
 import type { Word } from './board.ts'
-import type { Box, ListMembers, ListResults, Recipe, Result } from './wire.ts'
+import { watch } from './stream.ts'
+import type { Box, BulkOutcome, BulkTarget, ClaimAnswer, GoodImage, ListMembers, ListResults, Recipe, Result } from './wire.ts'
 
 /** The node understood and will not do it, now or later. Every other error may pass. */
 export class Refused extends Error {
@@ -25,10 +26,18 @@ export const userInDoubt = 'assay:user'
 /** The user's identity. Without a name, they are at the node's own machine and state their name themselves. */
 export interface Me { name: string; role: string; lines: string[] }
 
+/** The node enforces both; the page only leaves out what would be refused. */
+export const isEngineer = (me?: Me | null) => ['engineer', 'admin', 'local'].includes(me?.role ?? '')
+export const mayDecide = (me?: Me | null) => me?.role === 'reviewer' || isEngineer(me)
+
+export type BulkKind = 'judged_good' | 'judged_bad' | 'inconclusive'
+
 const path = encodeURIComponent
 
 /** A node that takes longer than this counts as away. Milliseconds. */
 const patience = 30_000
+/** Keys wait for the answer to a claim. */
+const claimPatience = 10_000
 
 export async function ask<T>(url: string, init?: RequestInit, timeout = patience): Promise<T> {
   const late = AbortSignal.timeout(timeout)
@@ -46,9 +55,22 @@ export async function ask<T>(url: string, init?: RequestInit, timeout = patience
 }
 
 export const node = {
-  /** Boards that wait for a person, oldest first; from: RFC 3339. */
-  open(size: number, from = ''): Promise<ListResults> {
-    return ask(`/v1/results?open=true&ascending=true&page_size=${size}${from && `&from=${path(from)}`}`)
+  list(query: URLSearchParams, size: number, cursor: string): Promise<ListResults> {
+    return ask(`/v1/results?${new URLSearchParams([...query, ['page_size', `${size}`], ['cursor', cursor]])}`)
+  },
+  watch,
+  claim(id: string, operator: string, client: string): Promise<ClaimAnswer> {
+    return ask(`/v1/results/${path(id)}/claim?${new URLSearchParams({ operator, client })}`, { method: 'PUT' }, claimPatience)
+  },
+  /** It is sent even if the tab is closing. */
+  async release(id: string, operator: string, client: string): Promise<void> {
+    await ask(`/v1/results/${path(id)}/claim?${new URLSearchParams({ operator, client })}`, { method: 'DELETE', keepalive: true }, claimPatience)
+  },
+  decideBulk(id: string, decision: { operator: string; kind: BulkKind; comment: string; results: BulkTarget[] }): Promise<BulkOutcome> {
+    return ask(`/v1/bulk-decisions/${id}`, { method: 'POST', body: JSON.stringify(decision) }, 4 * patience)
+  },
+  withdrawBulk(id: string, operator: string): Promise<BulkOutcome> {
+    return ask(`/v1/bulk-decisions/${id}?operator=${path(operator)}`, { method: 'DELETE' }, 4 * patience)
   },
   async result(id: string): Promise<Result> {
     return (await ask<{ result: Result }>(`/v1/results/${path(id)}`)).result
@@ -108,7 +130,7 @@ export const viewURL = (id: string, width: number, box?: Box) =>
 export const heatmapURL = (id: string) => `/v1/results/${path(id)}/heatmap`
 
 /** Where a picture comes from: the file itself, or tiles of it. */
-export interface Source { url: string; tiles?: string; size: { width: number; height: number }; /** All of it, small. */ map: string }
+export interface Source { url: string; tiles?: string; size: { width: number; height: number }; /** All of it, small. */ map: string; /** Its own size is another. */ stretched?: boolean }
 
 /** Pixels from which a picture comes in tiles: a browser would need too long for all of it. */
 const large = 4096 * 4096
@@ -126,11 +148,19 @@ export function pictureOf(r: Result): Source {
   return source(`${at}/image`, at, r, r.image?.format === 'IMAGE_FORMAT_JPEG' || r.image?.format === 'IMAGE_FORMAT_PNG')
 }
 
-/** The picture that the board was compared with, or nothing where its recipe has none. It has the board's size. */
-export function referenceOf(r: Result): Source | undefined {
+export const goodImageOf = (id: string, signal: AbortSignal) => ask<GoodImage>(`/v1/results/${path(id)}/good`, { signal })
+
+/** The most typical image of the model that judged a result. The model keeps it at the size of its input. */
+export function typicalOf(r: Result): Source {
+  const url = `/v1/results/${path(r.id)}/typical/view`
+  return { url, map: url, size: pictureOf(r).size, stretched: true }
+}
+
+/** The template that a result was compared with, given the keys of its recipe's templates. It has the result's size. */
+export function templateOf(r: Result, keys: string[]): Source | undefined {
   const recipe = r.judgements.find(j => j.recipe?.name)?.recipe
-  const key = r.frame?.reference || r.frame?.view
-  if (!recipe || !key) return
+  const key = r.frame?.reference || r.frame?.view || keys[0]
+  if (!recipe || !key || !keys.includes(key)) return
   const at = `/v1/recipes/${path(recipe.name)}/revisions/${recipe.revision}/references/${path(key)}`
   return source(at, at, r, true)
 }

@@ -8,52 +8,44 @@ export interface Queue {
   arrived: Board[]
   /** The node has more boards than were fetched. */
   more: boolean
+  newestFirst?: boolean
 }
 
 export const empty: Queue = { boards: [], arrived: [], more: false }
 
-const oldestFirst = (a: Board, b: Board) => a.received - b.received || (a.id < b.id ? -1 : 1)
+export const order = (q: Queue) => (a: Board, b: Board) => (a.received - b.received || (a.id < b.id ? -1 : 1)) * (q.newestFirst ? -1 : 1)
 
-/** A page of open boards, the oldest that the node has. */
 export interface Page { boards: Board[]; more: boolean }
 
 /**
- * Takes in what the node says is open. Known boards get their newest state, new ones wait in arrived, unless nothing is open
- * here: then nobody's eyes are on a board. What lies behind the last fetched board is left for append.
+ * Takes in the first page of a list. Known results get their newest state, and new ones wait in arrived unless the list
+ * is empty. Of those that the page lacks, only those stay that keep accepts: the others may have changed.
  */
-export function refresh(q: Queue, page: Page, isOpen: (b: Board) => boolean): Queue {
+export function refresh(q: Queue, page: Page, keep: (b: Board) => boolean): Queue {
   const fresh = new Map(page.boards.map(b => [b.id, b]))
-  const boards = q.boards.map(b => fresh.get(b.id) ?? b)
+  const boards = q.boards.flatMap(b => fresh.get(b.id) ?? (keep(b) ? b : []))
   const known = new Set(boards.map(b => b.id))
-  const last = boards.at(-1)
-  const behind = (b: Board) => q.more && last !== undefined && oldestFirst(last, b) < 0
-  const arrived = page.boards.filter(b => !known.has(b.id) && !behind(b))
-  const next = { boards, arrived, more: q.more || page.more }
-  return boards.some(isOpen) ? next : accept(next)
-}
-
-/** Open boards here that the node no longer names, though it names later ones: somebody else decided them. */
-export function vanished(q: Queue, page: Page, isOpen: (b: Board) => boolean): Board[] {
-  const named = new Set(page.boards.map(b => b.id)), last = page.boards.at(-1)
-  return q.boards.filter(b => isOpen(b) && !named.has(b.id) && (!page.more || (last !== undefined && oldestFirst(b, last) < 0)))
+  const next = { ...q, boards, arrived: page.boards.filter(b => !known.has(b.id)), more: page.more }
+  return boards.length ? next : accept(next)
 }
 
 /** Puts what has arrived where it belongs by age. */
-export const accept = (q: Queue): Queue => ({ ...q, boards: merged(q.boards, q.arrived), arrived: [] })
+export const accept = (q: Queue): Queue => ({ ...q, boards: merged(q, q.arrived), arrived: [] })
 
 /** Adds the boards behind the last one. */
-export const append = (q: Queue, page: Page): Queue => ({ ...q, boards: merged(q.boards, page.boards), more: page.more })
+export const append = (q: Queue, page: Page): Queue =>
+  ({ ...q, boards: merged(q, page.boards), arrived: q.arrived.filter(a => page.boards.every(b => b.id !== a.id)), more: page.more })
 
 /** Puts one board in, or its newer state in the place of the older. */
 export const put = (q: Queue, b: Board): Queue => ({
   ...q,
-  boards: q.boards.some(x => x.id === b.id) ? q.boards.map(x => (x.id === b.id ? b : x)) : merged(q.boards, [b]),
+  boards: q.boards.some(x => x.id === b.id) ? q.boards.map(x => (x.id === b.id ? b : x)) : merged(q, [b]),
   arrived: q.arrived.filter(x => x.id !== b.id),
 })
 
-function merged(boards: Board[], more: Board[]): Board[] {
-  const known = new Set(boards.map(b => b.id))
-  return [...boards, ...more.filter(b => !known.has(b.id))].sort(oldestFirst)
+function merged(q: Queue, more: Board[]): Board[] {
+  const known = new Set(q.boards.map(b => b.id))
+  return [...q.boards, ...more.filter(b => !known.has(b.id))].sort(order(q))
 }
 
 /** The next open board after the one with this id, from the top where none follows. */

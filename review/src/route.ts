@@ -4,7 +4,7 @@ import { useMemo, useSyncExternalStore } from 'react'
 export type Params = Record<string, string | undefined>
 export interface Route { view: string; path: string; params: Params }
 
-export const filterNames = ['serial', 'line', 'station', 'recipe', 'class', 'lot', 'day', 'from', 'to', 'verdict', 'decision'] as const
+export const filterNames = ['serial', 'line', 'station', 'recipe', 'class', 'lot', 'day', 'from', 'to', 'verdict', 'decision', 'view', 'reference', 'area'] as const
 /** Selects the results of a list. See "Links" in docs/review.md. */
 export type Filter = Partial<Record<(typeof filterNames)[number], string>>
 
@@ -49,7 +49,7 @@ function midnight(day: string, later: number): string {
   return Number.isNaN(at.getTime()) ? day : at.toISOString()
 }
 
-/** A filter as parameters of GET /v1/results, without its decision. */
+/** A filter as parameters of GET /v1/results, without what only the page can check: see matches in lists.ts. */
 export function apiFilter(f: Filter): URLSearchParams {
   const named = {
     serial: f.serial, line: f.line, station: f.station, recipe: f.recipe, lot: f.lot,

@@ -1,66 +1,38 @@
 // The review station: queue, words and undo, joined with the node. Components read a snapshot and call its verbs.
 import { isOfCall, overruled, said, stateOf, toBoard, type Board, type Kind, type Said, type Word } from './board.ts'
-import { Refused, Stranger, type Node, type Ready } from './node.ts'
+import { Claims } from './claims.ts'
+import { Feed } from './feed.ts'
+import { History, type Step } from './history.ts'
+import { waitsIn, type Scope } from './lists.ts'
+import { Refused, type BulkKind, type Node } from './node.ts'
 import { ahead, newID, Outbox, type Saying } from './outbox.ts'
 import * as queues from './queue.ts'
+import { Recipes } from './recipes.ts'
 import { dwell, unseen, type PictureState, type Sight } from './sight.ts'
-import type { Box, ClassRule, Recipe } from './wire.ts'
+import type { Notice, Overruling, Snapshot } from './snapshot.ts'
+import type { Box, BulkTarget, ClaimAnswer, ClassRule } from './wire.ts'
 
-/** Boards a page of the queue holds, and how near its end the next one is fetched. */
-const pageSize = 200, near = 50
-const every = 3000 // milliseconds between two looks at the node
-
-/** Where the operator was at a decision: undo leads back there. */
-interface Step { saying: string; author: string; board: string; call: number; words: string[] }
-
-/** A decision that waits for its author's confirmation, with the board as it was shown. */
-export interface Overruling { board: Board; words: Word[]; theirs: Word[] }
-
-export type Notice = 'ahead' | 'noCall' | 'nothingToUndo' | 'name' | 'noHeatmap' | 'noReference' | 'noPicture' | 'draw'
-  | 'tooSoon' | 'tooFast' | 'notDrawn' | 'unknownSerial' | 'scanFailed'
-
-export interface Snapshot {
-  queue: queues.Queue
-  current?: Board
-  call: number
-  /** As the node counts them, with the words on their way taken into account. */
-  left: number
-  loading: boolean
-  /** The node does not answer since then; milliseconds since 1970. */
-  awaySince?: number
-  ready?: Ready
-  notice?: Notice
-  note: string
-  /** The last code that a barcode reader gave. */
-  scanned: string
-  /** Grows whenever the operator has something else to look at. */
-  scene: number
-  sight?: Sight
-  overruling?: Overruling
-  stale: Saying[]
-  /** Unsent decisions of people who are not logged in. */
-  ofOthers: Saying[]
-  refused: Saying[]
-  waiting: number
-  decided: number
-  now: number
-}
+/** How near the end of a list its next page is fetched. */
+const near = 50
+/** Results in one request of a bulk decision. */
+const bulkSize = 250
 
 /** What only a missed defect has. */
 const nothing = { class: '', code: '', box: null }
 
 export class Station {
-  private queue = queues.empty
+  private feed: Feed
+  private stopFeed?: () => void
   private currentID = ''
+  /** The page chose the current result, so it may go on if somebody else has it. */
+  private offered = false
+  /** The result that a link names, until it has come. Nothing else opens in its place. */
+  private linked?: { id: string; fetching?: boolean; error?: string }
+  private attended = false
   private call = 0
-  private left = 0
-  /** Whether the node counted a board into left. */
-  private counted = new Map<string, boolean>()
   private readonly recorded = new WeakMap<Board, Said>()
-  private loading = true
-  private fetching = false
-  private awaySince?: number
-  private ready?: Ready
+  private bulk = { recorded: 0, skipped: 0 }
+  private inBulk = false
   private notice?: Notice
   private note = ''
   private author = ''
@@ -70,26 +42,26 @@ export class Station {
   private sight?: Sight
   private overruling?: Overruling
   private undoneAt = -Infinity
-  private changes = 0
-  private history: Step[]
-  private decided: number
+  private readonly history: History
   private readonly outbox: Outbox
-  private readonly recipes = new Map<string, Recipe | null>()
+  private readonly claims: Claims
+  private readonly recipes: Recipes
   private readonly listeners = new Set<() => void>()
   private shot!: Snapshot
-  private timer?: ReturnType<typeof setTimeout>
 
-  constructor(private readonly node: Node, lasting: Storage, private readonly session: Storage) {
-    const kept = JSON.parse(session.getItem('assay.steps') ?? '{}') as { history?: Step[]; decided?: number }
-    this.history = kept.history ?? []
-    this.decided = kept.decided ?? 0
+  constructor(private readonly node: Node, lasting: Storage, session: Storage) {
+    this.history = new History(session)
+    this.recipes = new Recipes(node, () => this.publish())
+    this.claims = new Claims(node, session, (...answer) => this.claimed(...answer))
+    this.feed = this.feedOf({ list: 'queue', filter: {} })
     this.outbox = new Outbox(node, lasting, recorded => {
-      this.changes++
-      if (recorded) this.queue = queues.put(this.queue, toBoard(recorded))
+      if (recorded) this.feed[this.outbox.stale.some(s => s.board === recorded.id) ? 'put' : 'update'](recorded)
       this.publish()
     })
     this.publish()
   }
+
+  private get queue(): queues.Queue { return this.feed.queue }
 
   subscribe = (listener: () => void) => {
     this.listeners.add(listener)
@@ -113,14 +85,52 @@ export class Station {
     this.publish()
   }
 
-  /** Looks at the node now and every few seconds from then on. */
-  start(): () => void {
-    const look = async () => {
-      await this.look()
-      this.timer = setTimeout(() => void look(), every)
-    }
-    void look()
-    return () => clearTimeout(this.timer)
+  /** Loads a list and keeps it current. Returns the function that stops that. */
+  start(scope = this.feed.scope): () => void {
+    this.stopFeed?.()
+    const { ready, awaySince, status, find } = this.feed
+    this.feed = Object.assign(this.feedOf(scope), { ready, awaySince, status })
+    for (const b of this.outbox.stale.flatMap(s => find(s.board) ?? [])) this.feed.put(b.result)
+    this.currentID = ''
+    this.linked = scope.id && !scope.grid ? { id: scope.id } : undefined
+    this.overruling = undefined
+    this.stopFeed = this.feed.start()
+    this.tell(undefined)
+    return () => this.stopFeed?.()
+  }
+
+  private feedOf(scope: Scope): Feed {
+    return new Feed(this.node, scope, {
+      waits: this.waits, current: () => this.currentID,
+      changed: () => {
+        if (this.linked) void this.openLinked(this.linked)
+        else if (!this.currentID && !this.feed.loading) this.toNext('')
+        this.publish()
+      },
+    })
+  }
+
+  private async openLinked(link: NonNullable<Station['linked']>): Promise<void> {
+    if (link.fetching || link.error) return
+    link.fetching = true
+    const r = await this.node.result(link.id).catch((e: unknown) => { if (e instanceof Refused) link.error = e.message })
+    link.fetching = false
+    if (!r || this.linked !== link) return this.publish()
+    this.feed.put(r)
+    this.choose(r.id)
+  }
+
+  /** Says whether somebody who may decide can see the current result. Only then is it claimed. */
+  attend(attended: boolean): void {
+    this.attended = attended
+    this.publish()
+  }
+
+  private claimed(id: string, first: boolean, answer?: ClaimAnswer): void {
+    if (answer && answer.result.revision !== this.feed.find(id)?.result.revision) this.feed.update(answer.result)
+    const b = this.feed.find(id)
+    if (b && answer && first && this.offered && id === this.currentID && !(answer.granted && this.waits(b))) this.toNext(id)
+    this.publish()
   }
 
   said = (b: Board): Said => {
@@ -134,20 +144,9 @@ export class Station {
     return s
   }
   private isOpen = (b: Board) => this.said(b).open
+  waits = (b: Board): boolean => waitsIn(this.feed.scope.list, this.said(b))
 
-  /** The recipe that ruled on a board, once it has come. */
-  recipeOf(b: Board | undefined): Recipe | undefined {
-    const ref = b?.result.judgements.find(j => j.recipe?.name)?.recipe
-    if (!ref) return
-    const key = `${ref.name}/${ref.revision}`
-    if (!this.recipes.has(key)) {
-      this.recipes.set(key, null)
-      this.node.recipe(ref.name, ref.revision).then(
-        r => { this.recipes.set(key, r); this.publish() },
-        e => { if (!(e instanceof Refused)) setTimeout(() => { this.recipes.delete(key); this.publish() }, every) })
-    }
-    return this.recipes.get(key) ?? undefined
-  }
+  recipeOf = (b: Board | undefined) => b && this.recipes.of(b)
 
   /** What the recipe says of a class. */
   ruleOf(b: Board, className: string): ClassRule | undefined {
@@ -157,109 +156,70 @@ export class Station {
 
   private publish(): void {
     const current = this.queue.boards.find(b => b.id === this.currentID)
-    const subject = [current?.id, this.call, current?.result.judgements.length, this.decided, !this.overruling].join()
+    const subject = [current?.id, this.call, current?.result.judgements.length, this.history.decided, !this.overruling].join()
     if (subject !== this.subject) {
       this.subject = subject
       this.scene++
       this.sight = undefined
     }
-    let left = this.left
-    for (const b of this.queue.boards) {
-      if (!this.counted.has(b.id)) this.counted.set(b.id, this.saidThere(b).open)
-      left += Number(this.isOpen(b)) - Number(this.counted.get(b.id))
-    }
+    const { scope, status, loading, awaySince, ready, connection, error } = this.feed, { boards, arrived, more } = this.queue
+    const wanted = this.attended && current && (this.offered || this.waits(current))
+    this.claims.hold(wanted ? current.id : '', this.author, id => this.outbox.wordsOn(id).length > 0)
+    // Until its claim is answered, an offered result may be somebody else's.
+    const unclaimed = this.offered && !awaySince && this.claims.awaitsAnswer(this.currentID)
+    // A list that is all here is counted here, with the decisions that are on their way.
+    const count = (list: string, atNode: number) => (scope.list === list && !more && !loading ? boards.filter(this.waits).length + arrived.length : atNode)
     this.shot = {
-      queue: this.queue, current, call: this.call, left: Math.max(0, left), loading: this.loading, awaySince: this.awaySince,
-      ready: this.ready, notice: this.notice, note: this.note, refused: this.outbox?.refused ?? [], waiting: this.outbox?.waiting ?? 0,
-      decided: this.decided, now: Date.now(), scanned: this.scanned, scene: this.scene, sight: this.sight,
+      scope, queue: this.queue, current, call: this.call, left: count('queue', status.open), held: count('held', status.held),
+      loading: loading || !!this.linked, awaySince, ready, connection, error: error ?? this.linked?.error, bulk: this.bulk,
+      others: this.claims.others(status.claims, this.author), notice: this.notice, note: this.note, refused: this.outbox.refused, waiting: this.outbox.waiting,
+      decided: this.history.decided, now: Date.now(), scanned: this.scanned, scene: this.scene, sight: unclaimed ? undefined : this.sight,
       overruling: this.overruling, stale: this.outbox.stale, ofOthers: this.author ? this.outbox.ofOthers : [],
     }
     this.listeners.forEach(l => l())
   }
 
-  private async look(): Promise<void> {
-    const before = this.changes
-    try {
-      const [list, ready] = await Promise.all([this.node.open(pageSize), this.node.ready()])
-      this.awaySince = undefined
-      this.loading = false
-      this.ready = ready
-      // What was said while the answer was on its way is not in it: the next one will do.
-      if (this.changes === before) {
-        this.left = list.left
-        this.counted = new Map()
-        const page = { boards: list.results.map(toBoard), more: list.nextCursor !== '' }
-        const gone = queues.vanished(this.queue, page, this.isOpen)
-        this.queue = queues.refresh(this.queue, page, this.isOpen)
-        for (const b of gone) this.fetch(b.id).catch(() => { /* the node does not answer: the next list tries again */ })
-        if (!this.currentID || (!this.shot.current && this.queue.boards.length)) this.toNext('')
-      }
-      const current = this.shot.current
-      if (current?.result.image?.state === 'IMAGE_STATE_PENDING') await this.fetch(current.id)
-      // A decided board is in no list of open ones, and somebody else may decide it anew.
-      else if (current && !this.isOpen(current)) this.fetch(current.id).catch(() => { /* the next look tries again */ })
-    } catch (e) {
-      this.missed(e)
-    }
-    this.publish()
-  }
+  /** Asks again for a result whose image did not come: its state says why. */
+  reload(id: string): void { this.feed.reload(id) }
 
-  /** An answer did not come. A node that wants to know who asks has answered. */
-  private missed(why: unknown): void {
-    if (!(why instanceof Stranger)) this.awaySince ??= Date.now()
-  }
-
-  private async fetch(id: string): Promise<Board> {
-    const known = () => this.queue.boards.find(x => x.id === id)?.result.revision, before = known()
-    const b = toBoard(await this.node.result(id))
-    if (known() === before) this.queue = queues.put(this.queue, b) // else a newer answer has overtaken this one
-    this.publish()
-    return b
-  }
-
-  /** Asks again for a board whose picture did not come: its state says why. */
-  reload(id: string): void { this.fetch(id).catch((e: unknown) => { this.missed(e); this.publish() }) }
-
-  /** Fetches the next boards of a long queue when the operator comes near the end of those that are here. */
+  /** Fetches the next page of a long list when the operator comes near its end. */
   async reached(index: number): Promise<void> {
-    const last = this.queue.boards.at(-1)
-    if (!this.queue.more || this.fetching || !last || index < this.queue.boards.length - near) return
-    this.fetching = true
-    try {
-      const list = await this.node.open(pageSize, last.result.received ?? '')
-      this.queue = queues.append(this.queue, { boards: list.results.map(toBoard), more: list.nextCursor !== '' })
-    } catch { /* look tells when the node is away */ }
-    this.fetching = false
-    this.publish()
+    if (index >= this.queue.boards.length - near) await this.feed.more()
   }
 
   accept(): void {
-    this.queue = queues.accept(this.queue)
-    if (!this.shot.current || !this.isOpen(this.shot.current)) this.toNext(this.currentID)
+    this.feed.queue = queues.accept(this.queue)
+    if (!this.shot.current || !this.waits(this.shot.current)) this.toNext(this.currentID)
     this.publish()
   }
 
-  choose(id: string, call?: number): void {
-    const b = this.queue.boards.find(x => x.id === id)
+  choose(id: string, call?: number, offered = false): void {
+    const b = this.feed.find(id)
     if (!b) return
+    const { calls } = this.said(b), { list, filter } = this.feed.scope
+    const filtered = b.calls.findIndex((c, i) => c.class === filter.class && (list === 'results' || !calls[i]))
     this.currentID = id
-    this.call = call ?? Math.max(0, this.said(b).calls.indexOf(undefined))
-    this.notice = undefined
+    this.offered = offered
+    this.call = call ?? (filtered >= 0 ? filtered : Math.max(0, calls.indexOf(undefined)))
+    this.linked = undefined
+    if (this.shot.current) this.notice = undefined // what was said on an empty screen is still news
     this.publish()
     void this.reached(this.queue.boards.indexOf(b))
   }
 
-  /** Opens the board with a scanned serial: its newest result that is undecided, else its newest. */
-  async open(serial: string): Promise<void> {
-    if (!serial) return
+  /** Opens a serial's newest undecided result, else its newest. Returns whether the node has found one. */
+  async open(serial: string): Promise<boolean> {
+    if (!serial) return false
     this.scanned = serial
     const found = await this.node.withSerial(serial).catch((e: unknown) => (e instanceof Refused ? [] : undefined))
-    if (this.scanned !== serial) return // another scan has overtaken it
+    if (this.scanned !== serial) return false // another scan has overtaken it
     const boards = found?.map(toBoard) ?? this.queue.boards.filter(b => b.result.frame?.serial === serial).reverse()
-    const board = boards.find(this.isOpen) ?? boards[0]
-    if (!board) return this.tell(found ? 'unknownSerial' : 'scanFailed')
-    this.queue = queues.put(this.queue, board)
-    this.choose(board.id)
+    const board = boards.find(this.isOpen) ?? boards.at(0)
+    if (board) {
+      this.feed.put(board.result)
+      this.choose(board.id)
+    } else this.tell(found ? 'unknownSerial' : 'scanFailed')
+    return !!found?.length
   }
 
   chooseCall(index: number): void {
@@ -288,7 +248,7 @@ export class Station {
     const ofCall = isOfCall(kind)
     const call = b.calls[this.call]
     if (ofCall && !call) return this.tell('noCall')
-    const early = !missed && unseen(this.sight, kind, at) // a missed defect was drawn on the picture
+    const early = !missed && unseen(this.shot.sight, kind, at) // a missed defect was drawn on the picture
     if (early) return this.tell(early)
     const members = ofCall ? call.members : [{ judgement: 0, defectId: 0 }]
     const words = members.map(m => ({ id: newID(), kind, ...m, comment: this.note, of: '', ...(missed ?? nothing) }))
@@ -318,13 +278,11 @@ export class Station {
     const step = this.record(b.id, words, { revision: b.result.revision, seen: stateOf(b.result, this.outbox.wordsOn(b.id)) })
     if (!step) return
     this.note = ''
-    this.decided++
-    this.history = [...this.history, step].slice(-500)
-    this.remember()
+    this.history.add(step)
     const rest = this.said(b)
     const from = this.call + Number(words[0].kind !== 'escape') // the chosen defect still waits after a word on another
     const next = [...rest.calls.keys()].map(i => (from + i) % rest.calls.length).find(i => !rest.calls[i])
-    if (rest.open && !rest.whole) this.choose(b.id, next ?? this.call)
+    if (this.waits(b) && words[0].kind !== 'inconclusive') this.choose(b.id, next ?? this.call)
     else this.toNext(b.id)
     this.publish()
   }
@@ -333,23 +291,51 @@ export class Station {
   async undo(at: number): Promise<void> {
     if (at - this.undoneAt < dwell) return this.tell('tooFast') // a trembling tap takes back one decision
     this.undoneAt = at
-    const step = this.history.findLast(s => s.author === this.author)
+    const step = this.history.last(this.author)
     if (!step) return this.tell('nothingToUndo')
+    if (step.bulk) return this.undoBulk(step.saying)
+    if (this.feed.scope.grid) return this.tell('undoSingle') // nobody would see which result it was
     const refused = this.outbox.refused.find(s => s.id === step.saying)
     if (refused) this.outbox.drop(refused.id)
     else if (!this.record(step.board, step.words.map(of => ({ id: newID(), kind: 'withdrawn', judgement: 0, defectId: 0, comment: '', of, ...nothing })))) return
-    this.history = this.history.filter(s => s !== step)
-    this.decided = Math.max(0, this.decided - 1)
-    this.remember()
-    if (!this.queue.boards.some(b => b.id === step.board)) await this.fetch(step.board).catch((e: unknown) => this.missed(e))
+    this.history.remove(step.saying)
+    if (!this.feed.find(step.board)) await this.node.result(step.board).then(r => this.feed.put(r), (e: unknown) => this.feed.missed(e))
     this.choose(step.board, step.call)
   }
 
-  retry(): void { this.outbox.retry(); void this.look() }
+  /** Records one decision on many results. After an error it may be repeated under the same id, or undone. */
+  async decideBulk(id: string, kind: BulkKind, comment: string, results: BulkTarget[]): Promise<void> {
+    const operator = this.author
+    this.history.add({ saying: id, author: operator, bulk: true, board: '', call: 0, words: [] })
+    this.bulk = { recorded: 0, skipped: 0 }
+    this.inBulk = true
+    try {
+      for (let i = 0; i < results.length; i += bulkSize) {
+        this.tell(undefined)
+        const done = await this.node.decideBulk(id, { operator, kind, comment, results: results.slice(i, i + bulkSize) })
+        this.bulk = { recorded: this.bulk.recorded + done.recorded, skipped: this.bulk.skipped + done.skipped.length }
+      }
+    } finally { this.inBulk = false }
+    this.start()
+    this.tell('bulkDone')
+  }
+
+  private async undoBulk(id: string): Promise<void> {
+    if (this.inBulk) return this.tell('ahead')
+    this.inBulk = true
+    this.tell('bulkUndoing')
+    const done = await this.node.withdrawBulk(id, this.author).catch((e: unknown) => (e instanceof Refused && e.status === 404 ? { recorded: 0 } : undefined))
+    this.inBulk = false
+    if (!done) return this.tell('undoFailed')
+    this.history.remove(id)
+    this.bulk = { recorded: done.recorded, skipped: 0 }
+    this.start()
+    this.tell('bulkUndone')
+  }
+
+  retry(): void { this.outbox.retry(); void this.feed.refresh() }
   drop(id: string): void {
-    if (this.history.some(s => s.saying === id)) this.decided = Math.max(0, this.decided - 1)
-    this.history = this.history.filter(s => s.saying !== id)
-    this.remember()
+    this.history.remove(id)
     this.outbox.drop(id)
   }
 
@@ -363,23 +349,26 @@ export class Station {
     return { saying, author: operator, board, call: this.call, words: words.map(w => w.id) }
   }
 
-  private remember(): void {
-    this.session.setItem('assay.steps', JSON.stringify({ history: this.history, decided: this.decided }))
-  }
-
   tell(notice: Notice | undefined): void {
     this.notice = notice
     this.publish()
   }
 
   private toNext(id: string): void {
-    const next = queues.nextOpen(this.queue, id, this.isOpen)
-    if (next) return this.choose(next.id)
+    const { scope: { list, grid, filter }, status, failed } = this.feed
+    if (list === 'results') { // it is for looking things up: the page goes on only among the views of one serial
+      const next = (filter.serial && queues.nextOpen(this.queue, id, this.waits)?.id) || id || this.queue.boards[0]?.id
+      return grid ? undefined : this.choose(next)
+    }
+    const others = this.claims.others(status.claims, this.author)
+    const next = queues.nextOpen(this.queue, id, b => this.waits(b) && !others.has(b.id))
+    if (next) return grid ? undefined : this.choose(next.id, undefined, true)
     if (this.queue.arrived.length) {
-      this.queue = queues.accept(this.queue)
+      this.feed.queue = queues.accept(this.queue)
       return this.toNext(id)
     }
     this.currentID = '' // nothing to do
     this.call = 0
+    if (!failed) void this.feed.more()
   }
 }

@@ -7,6 +7,7 @@ interface Handlers {
   /** at: when the key was pressed, on the clock of performance.now. */
   obey(c: Command, at: number): void
   cancel(): void
+  scan(code: string): void
   /** Space is no longer held. */
   release(): void
 }
@@ -14,13 +15,12 @@ interface Handlers {
 const openDialog = () => document.querySelector('dialog:modal')
 
 /** Leads every key outside a text field through the scan filter, in dialogs too. */
-export function useKeys(station: Station, enabled: boolean, handlers: Handlers): void {
+export function useKeys(station: Station, handlers: Handlers): void {
   const latest = useRef(handlers)
   latest.current = handlers
   useEffect(() => {
-    if (!enabled) return // no key may decide on a part that is not on the screen
     const filter = new ScanFilter({
-      scan(code) { if (!openDialog()) void station.open(code) },
+      scan(code) { if (!openDialog()) latest.current.scan(code) },
       ignored: () => station.tell('tooFast'),
     })
     const down = (e: KeyboardEvent) => {
@@ -51,5 +51,5 @@ export function useKeys(station: Station, enabled: boolean, handlers: Handlers):
     addEventListener('keyup', up)
     addEventListener('blur', release)
     return () => { removeEventListener('keydown', down); removeEventListener('keyup', up); removeEventListener('blur', release) }
-  }, [station, enabled])
+  }, [station])
 }

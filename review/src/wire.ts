@@ -20,7 +20,7 @@ export interface Judgement {
 
 export interface Disposition {
   kind: string; judgement: number; defectId: number; operator: string; comment: string; at: string | null; id: string; of: string
-  class: string; code: string; box: Box | null
+  class: string; code: string; box: Box | null; bulk?: string
 }
 
 export interface Result {
@@ -34,13 +34,22 @@ export interface Result {
   dispositions: Disposition[]
   received: string | null
   revision: string
+  superseded?: boolean
 }
+
+export interface Claim { resultId: string; operator: string; client: string }
+export interface ClaimAnswer { granted: boolean; claim: Claim; result: Result }
+export interface QueueStatus { open: number; held: number; claims: Claim[] }
+export interface BulkTarget { id: string; revision: string; shown: boolean }
+export interface BulkOutcome { recorded: number; skipped: string[] }
+export interface GoodImage { result: Result | null; typical: boolean }
 
 export interface ClassRule {
   ignore: boolean; reviewAt: number; rejectAt: number; severity: number; code: string; labels: Record<string, string>
 }
 
 export interface Recipe {
+  noun?: Record<string, string>
   references: string[]
   classes: Record<string, ClassRule>
   pxPerMm: Record<string, number>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { toBoard, type Board } from '../src/board.ts'
-import { accept, append, empty, nextOpen, put, refresh, vanished, type Queue } from '../src/queue.ts'
+import { accept, append, empty, nextOpen, put, refresh, type Queue } from '../src/queue.ts'
 import { result } from './make.ts'
 
 const board = (id: string, second: number) => toBoard(result(id, second))
@@ -18,20 +18,13 @@ test('what arrives waits until it is asked for, then lies where its age puts it'
   expect([ids(accept(q).boards), ids(accept(q).arrived)]).toEqual(['abc', ''])
 })
 
-test('with nothing open here there is nothing to move: what arrives is taken at once', () => {
-  expect(ids(refresh(of(board('a', 1)), { boards: [board('b', 2)], more: false }, () => false).boards)).toBe('ab')
+test('what the node no longer lists is dropped, and an empty list takes what arrives at once', () => {
+  expect(ids(refresh(of(board('a', 1)), { boards: [board('b', 2)], more: false }, () => false).boards)).toBe('b')
 })
 
-test('what lies behind the last fetched board has not arrived: it is fetched in its turn', () => {
-  const q = refresh({ ...of(board('b', 2)), more: true }, { boards: [board('a', 1), board('b', 2), board('c', 3)], more: true }, all)
-  expect(ids(q.arrived)).toBe('a')
-  expect(ids(append(q, { boards: [board('b', 2), board('c', 3)], more: false }).boards)).toBe('bc')
-})
-
-test('a board that the node no longer names was decided elsewhere, unless it may stand on a later page', () => {
-  const q = of(board('a', 1), board('b', 2), board('d', 4))
-  expect(ids(vanished(q, { boards: [board('a', 1), board('c', 3)], more: true }, all))).toBe('b')
-  expect(ids(vanished(q, { boards: [board('a', 1)], more: false }, all))).toBe('bd')
+test('a page that brings what has arrived lists it once', () => {
+  const q = append({ ...of(board('a', 1)), arrived: [board('b', 2)] }, { boards: [board('a', 1), board('b', 2)], more: false })
+  expect([ids(q.boards), ids(q.arrived)]).toEqual(['ab', ''])
 })
 
 test('a newer state takes the place of the older', () => {

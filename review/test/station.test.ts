@@ -1,9 +1,11 @@
 import { expect, test, vi } from 'vitest'
 import type { Kind, Word } from '../src/board.ts'
+import { renewEvery } from '../src/claims.ts'
 import { Refused, type Node } from '../src/node.ts'
 import { dwell } from '../src/sight.ts'
 import { Station } from '../src/station.ts'
-import type { Result } from '../src/wire.ts'
+import type { Listener } from '../src/stream.ts'
+import type { Claim, Result } from '../src/wire.ts'
 import { result } from './make.ts'
 
 /** Polls for as long as a busy machine may take. */
@@ -20,10 +22,20 @@ function storage(): Storage {
 
 /** A node with boards that records words, or does not while fault is set. */
 function fakeNode(boards: Result[]) {
+  const claims = new Map<string, Claim>()
   const n = {
     fault: undefined as Error | undefined, calls: 0,
     words: (id: string) => boards.find(b => b.id === id)!.dispositions.map(d => d.kind),
-    open: async () => ({ results: boards.filter(b => !b.dispositions.length), nextCursor: '', left: boards.filter(b => !b.dispositions.length).length }),
+    claims, streams: [] as Listener[],
+    watch: (_: URLSearchParams, on: Listener) => { n.streams.push(on); return () => {} },
+    claim: vi.fn(async (resultId: string, operator: string, client: string) => {
+      const claim: Claim = claims.get(resultId) ?? { resultId, operator, client }
+      claims.set(resultId, claim)
+      return { granted: claim.client === client, claim, result: boards.find(b => b.id === resultId)! }
+    }),
+    release: async (id: string, _: string, client: string) => { if (claims.get(id)?.client === client) claims.delete(id) },
+    decideBulk: vi.fn<Node['decideBulk']>(async (_, d) => ({ recorded: d.results.length, skipped: [] })), withdrawBulk: vi.fn<Node['withdrawBulk']>(),
+    list: async () => ({ results: boards.filter(b => !b.dispositions.length), nextCursor: '', left: boards.filter(b => !b.dispositions.length).length }),
     result: async (id: string) => boards.find(b => b.id === id)!,
     withSerial: async (serial: string) => boards.filter(b => b.frame?.serial === serial),
     members: async () => ({ members: [], warnings: [], differences: [] }),
@@ -182,4 +194,60 @@ test("nobody sends, sees or undoes another person's waiting decisions", async ()
   expect(node.words('a')).toEqual([])
   s.setAuthor('Li Na')
   await soon(() => expect(node.words('a')).toEqual(['judged_good']))
+})
+
+test('the second person gets the next part, and no key counts before the claim is answered', async () => {
+  const node = fakeNode([result('a', 1), result('b', 2)]), li = await begin(node), anna = await begin(node, storage(), storage(), 'Anna')
+  for (const s of [li, anna]) s.attend(true)
+  decide(anna, 'real')
+  await soon(() => expect([li, anna].map(s => s.snapshot().current?.id)).toEqual(['a', 'b']))
+  expect(node.words('a')).toEqual([])
+})
+
+test('a claim is renewed, and kept until its decision is recorded', async () => {
+  const node = fakeNode([result('a', 1)]), s = await begin(node)
+  vi.useFakeTimers()
+  s.attend(true)
+  await vi.advanceTimersByTimeAsync(2 * renewEvery)
+  expect(node.claim).toHaveBeenCalledTimes(3)
+  node.fault = new Error('no answer')
+  decide(s, 'real')
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([s.snapshot().current, node.claims.size]).toEqual([undefined, 1])
+  node.fault = undefined
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(node.claims.size).toBe(0)
+  vi.useRealTimers()
+})
+
+test('a part that was decided since the list came is not offered', async () => {
+  const node = fakeNode([result('a', 1), result('b', 2)]), late = await begin(node)
+  decide(await begin(node), 'real')
+  late.attend(true)
+  await soon(() => expect(late.snapshot().current?.id).toBe('b'))
+})
+
+test('events that overtake the list count, and a restored database may have lower revisions', async () => {
+  const boards = [result('a', 1)], node = fakeNode(boards), s = new Station(node, storage(), storage())
+  s.start()
+  node.streams[0].result(result('a', 1, 1, { revision: '9', superseded: true }))
+  node.streams[0].result(boards[1] = result('b', 2))
+  await soon(() => expect(s.snapshot()).toMatchObject({ current: { id: 'b' }, left: 1 }))
+  node.streams[0].result(result('a', 1))
+  s.accept()
+  expect(s.snapshot().left).toBe(1)
+  node.streams[0].opened(false)
+  await soon(() => expect(s.snapshot().queue.boards[0].result.revision).toBe('1'))
+})
+
+test('a bulk decision that broke off is undone as one, also after a reload and a failed undo', async () => {
+  const node = fakeNode([]), session = storage(), targets = Array.from({ length: 600 }, (_, i) => ({ id: `${i}`, revision: '1', shown: true }))
+  node.decideBulk.mockResolvedValueOnce({ recorded: 250, skipped: [] }).mockRejectedValueOnce(new Error('no answer'))
+  await expect((await begin(node, storage(), session)).decideBulk('x', 'judged_good', '', targets)).rejects.toThrow()
+  const s = await begin(node, storage(), session)
+  node.withdrawBulk.mockRejectedValueOnce(new Error('no answer')).mockResolvedValueOnce({ recorded: 250, skipped: [] })
+  for (const notice of ['undoFailed', 'bulkUndone', 'nothingToUndo']) {
+    await s.undo(clock += dwell)
+    expect(s.snapshot().notice).toBe(notice)
+  }
 })

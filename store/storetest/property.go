@@ -116,7 +116,7 @@ func anyOrder(t *testing.T, s Store) {
 func opened(t *testing.T, rt *rapid.T, s Store, q inspection.Query) {
 	var want []inspection.FrameKey
 	for _, r := range all(t, s, q) {
-		if inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions) {
+		if inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions) && !r.Superseded {
 			want = append(want, r.Frame.Key)
 		}
 	}

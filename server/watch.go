@@ -1,0 +1,175 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	watchEvery     = 250 * time.Millisecond // between reads, so that a browser costs the same at any frame rate
+	statusEvery    = time.Second
+	heartbeatEvery = 3 * time.Second
+	watchStall     = 30 * time.Second // a client that reads nothing for this long is dropped, and can resume
+)
+
+// resultStream is one answer to GET /v1/results/watch: server-sent events.
+type resultStream struct {
+	srv        *Server
+	w          http.ResponseWriter
+	query      inspection.Query
+	cursor     string
+	withStatus bool
+
+	begun            bool // the header is written
+	counted          bool // no result has changed since the last count
+	open, held       int
+	claims           []inspection.Claim
+	statusAt, beatAt time.Time
+}
+
+// handleWatch streams until the client leaves, its credential ends, or the node shuts down.
+func (s *Server) handleWatch(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := s.untilDrained(r.Context())
+	defer cancel()
+	stream := &resultStream{srv: s, w: w}
+	err := stream.parse(r)
+	if err == nil {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the server's is for requests that end
+		err = stream.run(ctx)
+	}
+	if s.isDraining() {
+		err = inspection.ErrClosed
+	}
+	if !stream.begun {
+		s.failHTTP(w, r, err)
+		return
+	}
+	s.log.DebugContext(ctx, "a watch has ended", "error", err) // a fault that lasts is the answer to the reconnect
+}
+
+func (e *resultStream) parse(r *http.Request) (err error) {
+	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
+	fields := queryFields(req)
+	delete(fields, "page_size")
+	delete(fields, "ascending")
+	fields["status"] = boolField(&e.withStatus)
+	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+		return err
+	}
+	e.cursor = cmp.Or(r.Header.Get("Last-Event-ID"), req.GetCursor())
+	if e.query, err = proto.ToFilter(req.GetFilter()); err != nil {
+		return err
+	}
+	e.query.CleanNames()
+	if e.query.Lines, err = allowedLines(r.Context(), nil); err != nil {
+		return err
+	}
+	return validQuery(e.query)
+}
+
+func (e *resultStream) run(ctx context.Context) error {
+	for {
+		next, more, err := e.srv.deps.Queue.Changes(ctx, e.cursor, e.query, func(r inspection.Result, cursor string) error {
+			e.cursor, e.counted = cursor, false
+			return e.sendMessage("result", e.srv.result(r))
+		})
+		if err != nil {
+			return err
+		}
+		e.cursor = next
+		if err := e.sendDue(ctx); err != nil {
+			return err
+		}
+		if more {
+			continue
+		}
+		select {
+		case <-time.After(watchEvery):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// sendDue sends the periodic events and flushes. The first heartbeat gives a new client a cursor to resume from.
+func (e *resultStream) sendDue(ctx context.Context) error {
+	if time.Since(e.beatAt) >= heartbeatEvery {
+		e.beatAt = time.Now()
+		data, err := json.Marshal(e.srv.readyz(ctx))
+		if err == nil {
+			err = e.send("health", data)
+		}
+		if err != nil {
+			return err
+		}
+		// A result that no longer has the verdict asked for is in no event.
+		e.counted = e.counted && len(e.query.Verdicts) == 0
+	}
+	if e.withStatus && time.Since(e.statusAt) >= statusEvery {
+		e.statusAt = time.Now()
+		if err := e.sendStatus(ctx); err != nil {
+			return err
+		}
+	}
+	return http.NewResponseController(e.w).Flush()
+}
+
+// sendStatus sends the counts and claims if they may have changed.
+func (e *resultStream) sendStatus(ctx context.Context) error {
+	claims, err := e.srv.deps.Queue.Claims(ctx, e.query.Lines)
+	same := slices.EqualFunc(claims, e.claims, func(a, b inspection.Claim) bool { a.Left = b.Left; return a == b })
+	if err != nil || same && e.counted {
+		return err
+	}
+	if !e.counted {
+		for count, held := range map[*int]bool{&e.open: false, &e.held: true} {
+			q := e.query
+			q.Open, q.Held, q.Flagged, q.Limit = !held, held, false, 1
+			page, err := e.srv.deps.Results.List(ctx, q)
+			if err != nil {
+				return err
+			}
+			*count = page.Left
+		}
+	}
+	e.claims, e.counted = claims, true
+	status := &assayv1.QueueStatus{Open: int32(e.open), Held: int32(e.held)}
+	for _, c := range claims {
+		status.Claims = append(status.Claims, fromClaim(c))
+	}
+	return e.sendMessage("status", status)
+}
+
+func (e *resultStream) sendMessage(event string, m pb.Message) error {
+	data, err := protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return e.send(event, data)
+}
+
+// send writes one event. data is JSON on one line.
+func (e *resultStream) send(event string, data []byte) error {
+	if !e.begun {
+		e.begun = true
+		e.w.Header().Set("Content-Type", "text/event-stream")
+		e.w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
+	}
+	if err := http.NewResponseController(e.w).SetWriteDeadline(time.Now().Add(watchStall)); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(e.w, "id: %s\nevent: %s\ndata: %s\n\n", e.cursor, event, data)
+	return err
+}

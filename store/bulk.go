@@ -1,0 +1,91 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// bulkBatch is how many results of a bulk decision change in one transaction, for which frames wait.
+const bulkBatch = 8
+
+// DisposeBulk records d on each target, as part of the bulk decision d.Bulk. d.ID and d.Revision are not used. It skips
+// a result that is unknown or has another revision, and never softens a finding that the part is defective.
+//
+// It is idempotent, not atomic: after an error, repeat it or call WithdrawBulk. ErrInvalid, or ErrExists if the id
+// belongs to a different decision.
+func (s *Store) DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget) (inspection.BulkOutcome, error) {
+	if d.Bulk == "" || !d.AppliesToWholeFrame() || d.Kind == inspection.Withdrawn {
+		return inspection.BulkOutcome{}, fmt.Errorf("%w: bulk decision %q of kind %q: give an id, and judged_good, judged_bad or inconclusive",
+			inspection.ErrInvalid, d.Bulk, d.Kind)
+	}
+	d.ID = "bulk-" + d.Bulk
+	return s.inBatches(ctx, d, targets, func(r *row, target inspection.BulkTarget) bool {
+		if slices.ContainsFunc(r.Dispositions, func(known inspection.Disposition) bool { return known.ID == d.ID }) {
+			return true // a repeat
+		}
+		overrules := slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(earlier inspection.Disposition) bool {
+			return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
+		})
+		return r.Revision == target.Revision && !overrules
+	})
+}
+
+// WithdrawBulk withdraws an operator's bulk decision from all its results on the given lines, or on all lines. Other
+// dispositions stay. It is idempotent. ErrNotFound if that operator made no such decision.
+func (s *Store) WithdrawBulk(ctx context.Context, bulk, operator string, lines []string) (inspection.BulkOutcome, error) {
+	d := inspection.Disposition{ID: "undo-" + bulk, Kind: inspection.Withdrawn, Of: "bulk-" + bulk, Operator: operator, Bulk: bulk}
+	sel := selection{terms: []string{"d.operator = ?2", "d.id = ?3"}, args: []any{bulk, operator, d.Of}}
+	sel.ofLines("r.line", lines)
+	var targets []inspection.BulkTarget
+	err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		targets, err = readAll(ctx, q, func(rows *sql.Rows) (target inspection.BulkTarget, err error) {
+			err = rows.Scan(&target.ID)
+			return target, err
+		}, "SELECT r.id FROM dispositions d INDEXED BY dispositions_bulk CROSS JOIN results r ON r.n = d.result"+
+			" WHERE d.bulk = ?1 AND d.bulk <> '' AND "+rowByRow(sel.terms...), sel.args...)
+		return err
+	})
+	if err == nil && len(targets) == 0 {
+		err = inspection.ErrNotFound
+	}
+	if err != nil {
+		return inspection.BulkOutcome{}, fmt.Errorf("store: bulk decision %q by %s: %w", bulk, operator, err)
+	}
+	return s.inBatches(ctx, d, targets, func(*row, inspection.BulkTarget) bool { return true })
+}
+
+// inBatches records d on the targets that admit accepts.
+func (s *Store) inBatches(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, admit func(*row, inspection.BulkTarget) bool) (out inspection.BulkOutcome, err error) {
+	for batch := range slices.Chunk(targets, bulkBatch) {
+		var skipped []inspection.ResultID
+		if err := s.w.transact(ctx, func(t *tx) error {
+			skipped = nil
+			for _, target := range batch {
+				r, err := t.find(target.ID)
+				switch {
+				case errors.Is(err, inspection.ErrNotFound), err == nil && !admit(r, target):
+					skipped = append(skipped, target.ID)
+					continue
+				case err != nil:
+					return err
+				}
+				d.Revision = target.Revision
+				if err := t.addDispositions(r, r.Revision, []inspection.Disposition{d}, s.cfg.Now()); err != nil {
+					return err
+				}
+			}
+			return nil
+		}); err != nil {
+			return out, fmt.Errorf("store: bulk decision %q, after %d results: %w", d.Bulk, out.Recorded, err)
+		}
+		out.Recorded += len(batch) - len(skipped)
+		out.Skipped = append(out.Skipped, skipped...)
+		s.changes.notify()
+	}
+	return out, nil
+}

@@ -1,0 +1,83 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// claimLasts selects the claims that last at ?1. One that ends after ?2 is of a timeline that a restart has set back.
+const claimLasts = "expires > ?1 AND expires <= ?2"
+
+func claimWindow(now inspection.Instant) []any {
+	return []any{int64(now), int64(now.Add(2 * inspection.ClaimDuration))}
+}
+
+// Claim takes or renews a claim for inspection.ClaimDuration, unless somebody else has one on the same part. It returns
+// the claim that holds afterwards, and the result as it is then, without heatmap PNGs. ErrNotFound for an unknown result.
+func (s *Store) Claim(ctx context.Context, c inspection.Claim) (holder inspection.Claim, result inspection.Result, err error) {
+	err = s.w.transact(ctx, func(t *tx) error {
+		r, err := t.find(c.Result)
+		if err != nil {
+			return err
+		}
+		result = r.Result
+		now, part := s.Now(), cmp.Or(r.part, r.n)
+		if _, err := t.exec("DELETE FROM review_claims WHERE NOT ("+claimLasts+")", claimWindow(now)...); err != nil {
+			return err
+		}
+		others, err := readClaims(t.ctx, t, now, "(id = ?1 OR part = ?2) AND (operator <> ?3 OR client <> ?4)", c.Result, part, c.Operator, c.Client)
+		if err != nil {
+			return err
+		}
+		if len(others) > 0 {
+			holder = others[0]
+			return nil
+		}
+		holder, holder.Left = c, inspection.ClaimDuration
+		_, err = t.exec(`INSERT INTO review_claims (id, part, line, operator, client, expires) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+			ON CONFLICT (id) DO UPDATE SET part = ?2, expires = ?6`, c.Result, part, r.Frame.Key.Line, c.Operator, c.Client, int64(now.Add(holder.Left)))
+		return err
+	})
+	if err != nil {
+		return inspection.Claim{}, inspection.Result{}, fmt.Errorf("store: claim result %s: %w", c.Result, err)
+	}
+	return holder, result, nil
+}
+
+// ReleaseClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
+func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
+	if err := s.w.transact(ctx, func(t *tx) error {
+		_, err := t.exec("DELETE FROM review_claims WHERE id = ?1 AND operator = ?2 AND client = ?3", c.Result, c.Operator, c.Client)
+		return err
+	}); err != nil {
+		return fmt.Errorf("store: release the claim on result %s: %w", c.Result, err)
+	}
+	return nil
+}
+
+// Claims returns the claims on results of the given lines, or of all lines, ordered by result id.
+func (s *Store) Claims(ctx context.Context, lines []string) (claims []inspection.Claim, err error) {
+	now := s.Now()
+	sel := selection{terms: []string{claimLasts}, args: claimWindow(now)}
+	sel.ofLines("line", lines)
+	if err := s.snapshot(ctx, s.queryPool, func(q querier) error {
+		claims, err = readClaims(ctx, q, now, rowByRow(sel.terms...), sel.args...)
+		return err
+	}); err != nil {
+		return nil, fmt.Errorf("store: list claims: %w", err)
+	}
+	return claims, nil
+}
+
+func readClaims(ctx context.Context, q querier, now inspection.Instant, where string, args ...any) ([]inspection.Claim, error) {
+	return readAll(ctx, q, func(rows *sql.Rows) (c inspection.Claim, err error) {
+		var expires inspection.Instant
+		err = rows.Scan(&c.Result, &c.Operator, &c.Client, &expires)
+		c.Left = expires.Sub(now)
+		return c, err
+	}, "SELECT id, operator, client, expires FROM review_claims WHERE "+where+" ORDER BY id", args...)
+}

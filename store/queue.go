@@ -1,0 +1,102 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// leftQueue reports whether a run's frames need no review any more. Runs of a serial in doubt may be different parts.
+func (p *partRow) leftQueue() bool { return p.supersededBy != 0 && !p.SerialInDoubt }
+
+// partLeftQueue is leftQueue in an UPDATE of results: 1 or 0.
+const partLeftQueue = "(SELECT count(*) FROM parts p WHERE p.n = results.part AND p.superseded_by <> 0 AND p.serial_in_doubt = 0)"
+
+// syncQueue takes the open frames of a superseded run out of the review queue, and puts them back when late evidence
+// makes the run count again. Each gets a new revision, so that watchers see it.
+func (t *tx) syncQueue(p *partRow) error {
+	left, was := p.leftQueue(), p.hadLeftQueue
+	p.hadLeftQueue = left
+	if p.Verdict == inspection.Pass || !left && !was {
+		return nil
+	}
+	moving := "r.superseded = 1"
+	if left {
+		moving = "r.open = 1"
+	}
+	from, args := p.frames()
+	frames, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n FROM "+from+" AND "+rowByRow(moving), args...)
+	if err != nil {
+		return fmt.Errorf("read the frames of a superseded run: %w", err)
+	}
+	for _, n := range frames {
+		revision, err := t.nextRevision()
+		if err != nil {
+			return err
+		}
+		if _, err := t.exec("UPDATE results SET open = ?2, superseded = ?3, revision = ?4 WHERE n = ?1", n, !left, left, int64(revision)); err != nil {
+			return fmt.Errorf("write a frame of a superseded run: %w", err)
+		}
+	}
+	return nil
+}
+
+// reviewFlags returns the flag columns that a query asks for, the most selective first. Each has a partial index.
+func reviewFlags(q inspection.Query) (columns []string) {
+	for _, f := range [...]struct {
+		column string
+		asked  bool
+	}{{"held", q.Held}, {"open", q.Open}, {"reviewed", q.Decided}} {
+		if f.asked {
+			columns = append(columns, f.column)
+		}
+	}
+	return columns
+}
+
+// leadByFlags scans the index of the first of reviewFlags, once for each value of simulated.
+func (s *selection) leadByFlags(flags, simulated []string) {
+	s.from = "results r INDEXED BY results_" + flags[0]
+	for _, sim := range simulated {
+		s.arms = append(s.arms, "r.simulated = "+sim+" AND r."+flags[0]+" = 1")
+	}
+	for _, flag := range flags[1:] {
+		s.terms = append(s.terms, rowByRow("r."+flag+" = 1"))
+	}
+}
+
+// flaggedResult is inspection.Query.Flagged. A result that never changed has no disposition.
+const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.revision <> r.n AND (SELECT count(*) FROM dispositions d WHERE d.result = r.n) > 0)"
+
+// lastGood looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
+// An image that the recipe refused may show anything, and nobody vouches for one that passed in bulk.
+var lastGood = `SELECT r.id FROM (SELECT n, id, received, effective_verdict, image_state, recipe, view, width, height, simulated
+		FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera = ?3 AND received < ?4
+		ORDER BY received DESC LIMIT 5000) r
+	WHERE r.effective_verdict = 'PASS' AND r.image_state = 'kept' AND r.recipe = ?5 AND r.view = ?6 AND r.width = ?7 AND r.height = ?8
+		AND r.simulated = 0 AND r.id <> ?9
+		AND (SELECT count(*) FROM dispositions d WHERE d.result = r.n AND d.bulk <> '') = 0
+		AND (SELECT count(*) FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.source <> 'model') = 0
+	ORDER BY r.received DESC LIMIT 1`
+
+// LastGood returns the last PASS result before r that has an image of the same camera, recipe, view and size. If there
+// is none, it returns the newest such result, or ErrNotFound.
+func (s *Store) LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error) {
+	for _, before := range [...]int64{r.Received.UnixMicro(), math.MaxInt64} {
+		var ids []inspection.ResultID
+		if err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+			k := r.Frame.Key
+			ids, err = readAll(ctx, q, scanValue[inspection.ResultID], lastGood,
+				k.Line, k.Station, k.Camera, before, r.Frame.Recipe, r.Frame.View, r.Image.Width, r.Image.Height, r.ID)
+			return err
+		}); err != nil {
+			return inspection.Result{}, fmt.Errorf("store: last good result: %w", err)
+		}
+		if len(ids) > 0 {
+			return s.Get(ctx, ids[0])
+		}
+	}
+	return inspection.Result{}, fmt.Errorf("store: last good result: %w", inspection.ErrNotFound)
+}

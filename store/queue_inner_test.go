@@ -1,0 +1,117 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store/pgtest"
+	"github.com/assay-vision/assay/store/postgres"
+)
+
+// reviewFixture records frames a minute apart. Each step is a serial, a verdict and dispositions, of which a withdrawal
+// cancels the one before it.
+type reviewFixture struct {
+	*Store
+	t      *testing.T
+	engine string
+	seq    uint64
+}
+
+func withReviewFixture(t *testing.T, test func(f *reviewFixture)) {
+	for _, engine := range []string{"sqlite", "postgres"} {
+		t.Run(engine, func(t *testing.T) {
+			var db postgres.Config
+			if engine == "postgres" {
+				db = pgtest.Database(t)
+			}
+			test(&reviewFixture{Store: openOn(t, db), t: t, engine: engine})
+		})
+	}
+}
+
+func (f *reviewFixture) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *reviewFixture) exec(statement string) {
+	f.must(f.w.transact(f.t.Context(), func(t *tx) error { _, err := t.exec(statement); return err }))
+}
+
+func (f *reviewFixture) add(serial string, v inspection.Verdict, kinds ...inspection.DispositionKind) inspection.Result {
+	f.seq++
+	key := inspection.FrameKey{Line: "L", Station: "S", Camera: "C", Session: "s", Seq: f.seq}
+	f.must(f.Commit(f.t.Context(), []inspection.Entry{{
+		Key: key, Frame: &inspection.Frame{Key: key, Serial: serial, Recipe: "r"}, Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
+		Judgement: &inspection.Judgement{Verdict: v, Source: inspection.SourceModel, Model: inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}},
+	}}))
+	var ds []inspection.Disposition
+	for i, kind := range kinds {
+		ds = append(ds, inspection.Disposition{ID: fmt.Sprint(i), Kind: kind, Operator: "Li"})
+		if kind == inspection.Withdrawn {
+			ds[i].Of = ds[i-1].ID
+		}
+	}
+	r, err := f.Dispose(f.t.Context(), key.ID(), ds...)
+	f.must(err)
+	return r
+}
+
+func TestQueueMigrationFindsHeldAndSuperseded(t *testing.T) {
+	withReviewFixture(t, func(f *reviewFixture) {
+		f.add("a", inspection.Fail, "inconclusive")
+		f.add("b", inspection.Fail, "inconclusive", "withdrawn")
+		f.add("c", inspection.Fail, "inconclusive", "withdrawn", "withdrawn")
+		f.add("d", inspection.Fail, "inconclusive", "judged_bad")
+		f.add("e", inspection.Fail, "inconclusive", "judged_good", "withdrawn")
+		f.add("f", inspection.Fail)
+		f.add("f", inspection.Pass)
+		f.exec("UPDATE results SET held = 0, open = open + superseded, superseded = 0")
+		files, err := filepath.Glob("migrations/" + f.engine + "/*_review_queue.sql")
+		f.must(err)
+		text, err := os.ReadFile(files[0])
+		f.must(err)
+		for _, update := range regexp.MustCompile(`UPDATE[^;]*`).FindAllString(string(text), -1) {
+			f.exec(update)
+		}
+		for flag, want := range map[string][]string{"held": {"a", "c", "e"}, "open": {"b"}, "superseded": {"f"}} {
+			if got := column(f.t, f.queryPool.db, "SELECT serial FROM results WHERE "+flag+" = 1 ORDER BY n"); !slices.Equal(got, want) {
+				f.t.Errorf("%s: got %v, want %v", flag, got, want)
+			}
+		}
+	})
+}
+
+func TestQueueLastGood(t *testing.T) {
+	withReviewFixture(t, func(f *reviewFixture) {
+		first := f.add("first", inspection.Fail)
+		for _, serial := range []string{"older", "wanted", "no image", "other view", "other recipe"} {
+			f.add(serial, inspection.Pass)
+		}
+		bulk, part := f.add("bulk", inspection.Review), f.add("part", inspection.Review)
+		f.add("newest", inspection.Pass)
+		_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+			[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}})
+		f.must(err)
+		if _, err := f.LastGood(f.t.Context(), part); !errors.Is(err, inspection.ErrNotFound) {
+			f.t.Errorf("without images: got %v, want ErrNotFound", err)
+		}
+		f.exec("UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = 'x' WHERE serial <> 'no image'")
+		f.exec("UPDATE results SET view = 'x' WHERE serial = 'other view'")
+		f.exec("UPDATE results SET recipe = 'x' WHERE serial = 'other recipe'")
+		for want, of := range map[string]inspection.Result{"wanted": part, "newest": first} {
+			if got, err := f.LastGood(f.t.Context(), of); err != nil || got.Frame.Serial != want {
+				f.t.Errorf("got %q, %v; want %q", got.Frame.Serial, err, want)
+			}
+		}
+	})
+}
