@@ -222,13 +222,24 @@ var importRules = []importRule{
 			"inspection", "inspection/recipe", "models", "teach", "inference", "inference/imaging", "inference/ort",
 		},
 	},
+	{
+		// Scores of recorded parts, and edits of thresholds (ADR 0053).
+		path:     "thresholds",
+		internal: []string{"inspection", "inspection/recipe"},
+	},
+	{
+		// Tables and training data (ADR 0053). imaging converts raw frames.
+		path:     "export",
+		internal: []string{"inspection", "inference/imaging"},
+		external: []string{"github.com/parquet-go/parquet-go"},
+	},
 	// One running node: all packages but the camera's.
 	{
 		path: "node",
 		internal: []string{
 			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging", "alarm",
 			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach", "learn",
-			"cluster/routing", "arming", "plc",
+			"cluster/routing", "arming", "plc", "thresholds", "export",
 		},
 		external: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",

@@ -125,8 +125,8 @@ custody:
 
 # Image retention.
 images:
-  # Disk space for images, in bytes. Beyond it PASS images are deleted first, then reviewed ones, then
-  # unreviewed ones. 0: only min_free applies.
+  # Disk space for images, in bytes. Beyond it PASS images are deleted first, then unreviewed ones, then
+  # reviewed ones. 0: only min_free applies.
   budget: 50GiB
   # Free bytes to leave on the data disk for the database. Below it images are deleted, and new ones are not
   # written. 0: none.

@@ -181,13 +181,13 @@ func (s *Service) publish(ctx context.Context, req inspection.NewProduct, t work
 	if err := s.checkFree(ctx, req.Name); err != nil { // training took a while
 		return ref, err
 	}
-	hidden := filepath.Join(s.deps.RecipesDir, "."+req.Name+".new")
-	defer func() { _ = os.Remove(hidden) }()
-	if err := writeSynced(hidden, text); err != nil {
+	staged, err := recipe.Stage(s.recipeFile(req.Name), []byte(text))
+	if err != nil {
 		s.deps.Log.ErrorContext(ctx, "a new product's recipe cannot be written", "error", err)
 		return ref, refusal("the recipe cannot be written: let the node's user write to recipes.dir")
 	}
-	ref, err := s.install(req.Name, s.nextVersion(ctx, req.Name), t, req.By)
+	defer staged.Discard()
+	ref, err = s.install(req.Name, s.nextVersion(ctx, req.Name), t, req.By)
 	if err != nil {
 		return ref, err
 	}
@@ -197,23 +197,7 @@ func (s *Service) publish(ctx context.Context, req inspection.NewProduct, t work
 	}); err != nil {
 		return ref, err
 	}
-	if err := os.Rename(hidden, s.recipeFile(req.Name)); err != nil {
-		return ref, err
-	}
-	dir, err := os.Open(s.deps.RecipesDir)
-	if err != nil {
-		return ref, err
-	}
-	return ref, errors.Join(dir.Sync(), dir.Close())
-}
-
-func writeSynced(name, text string) error {
-	f, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	return errors.Join(err, f.Sync(), f.Close())
+	return ref, staged.Commit()
 }
 
 func (s *Service) waitInForce(ctx context.Context, name string) error {

@@ -78,6 +78,7 @@ func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
 		d.Products = noProducts{}
 		d.Statistics = echoedSums{}
+		d.Exporter, d.Thresholds = echoLines{}, echoLines{}
 		for _, f := range replace {
 			f(d)
 		}

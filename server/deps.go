@@ -214,7 +214,9 @@ type Deps struct {
 	Recording    func() inspection.RecordingStatus // must not wait; nil: the node always records
 	Catalog      Catalog
 	Versions     Versions
-	Products     Products // nil: the node does not teach
+	Products     Products   // nil: the node does not teach
+	Thresholds   Thresholds // nil: no scores are shown
+	Exporter     Exporter   // nil: nothing is exported
 	Results      Results
 	Queue        Queue        // nil: no claims, bulk decisions or event stream
 	TypicalImage TypicalImage // nil: no model has one

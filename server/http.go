@@ -42,12 +42,16 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	s.routeAlarms(mux)
 	s.routeJobs(mux)
 	s.routeRecipes(mux)
+	s.routeThresholds(mux)
 	s.routeViews(mux)
 	s.routeVersions(mux)
 	s.routeProducts(mux)
 	if s.deps.Page != nil {
 		mux.Handle("GET /", withPagePolicy(s.deps.Page))
 		mux.Handle("GET /v1/", http.NotFoundHandler()) // unknown API paths must not serve the page
+	}
+	if s.deps.Exporter != nil {
+		mux.HandleFunc("GET /v1/export/{table}", s.handleExport)
 	}
 	if s.cfg.Pprof {
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index) // and every profile that has a name

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"google.golang.org/grpc"
@@ -46,8 +47,10 @@ func (s *Server) guardHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		tracked := &trackedResponse{ResponseWriter: w}
 		err := inspection.Guard(func() error { next.ServeHTTP(tracked, r); return nil })
-		switch {
-		case err == nil:
+		switch p, panicked := errors.AsType[*inspection.PanicError](err); {
+		case !panicked:
+		case p.Value == http.ErrAbortHandler: //nolint:errorlint // a handler's way to abort; it is never wrapped
+			panic(p.Value)
 		case tracked.begun:
 			s.logFault(r.Context(), toClientError(err), r.Method+" "+r.URL.Path, err)
 			panic(http.ErrAbortHandler)

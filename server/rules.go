@@ -39,6 +39,8 @@ var rules = ruleTable{
 	{access.Known, shared}:   {"GET /v1/me"},
 	{access.Known, ofLine}:   {"GET /v1/job", "/assay.v1.JobService/GetJob"},
 	{access.Read, ofLine}: {
+		"/assay.v1.ExportService/Export", "GET /v1/export/{table}",
+		"/assay.v1.ThresholdService/GetScores", "GET /v1/recipes/{name}/scores",
 		"/assay.v1.ResultService/GetResult", "/assay.v1.ResultService/ListResults", "/assay.v1.ResultService/WatchResults",
 		"/assay.v1.PartService/GetPart", "/assay.v1.PartService/ListParts", "/assay.v1.PartService/WatchParts",
 		"/assay.v1.PartService/MayPass",
@@ -70,13 +72,14 @@ var rules = ruleTable{
 	},
 	{access.Assign, ofNode}: {"/assay.v1.PartService/Replay"},
 	{access.Manage, ofNode}: {
+		"/assay.v1.ThresholdService/SaveThresholds", "POST /v1/recipes/{name}/thresholds",
 		"/assay.v1.ProductService/ListProducts", "/assay.v1.ProductService/Learn", "/assay.v1.ProductService/ActivateProposal",
 		"GET /v1/products", "POST /v1/products", "POST /v1/products/{name}/learn", "POST /v1/products/{name}/activate",
 		"/assay.v1.ModelService/ProfileModel", "/assay.v1.ModelService/PushModel", "/assay.v1.ModelService/ActivateModel",
 		"/assay.v1.ModelService/RollbackModel", "/assay.v1.ModelService/RemoveModel",
 		"POST /v1/models/{name}/activate", "POST /v1/models/{name}/rollback", "DELETE /v1/models/{name}/versions/{version}",
 	},
-	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel"},
+	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel", "/assay.v1.ThresholdService/ApplyThresholds"},
 	{access.Maintain, ofNode}: {
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 		"GET /debug/pprof/", "GET /debug/pprof/profile", "GET /debug/pprof/trace",

@@ -170,6 +170,12 @@ func (s *Server) register() {
 	if s.deps.Products != nil {
 		assayv1.RegisterProductServiceServer(s.grpc, &productService{srv: s})
 	}
+	if s.deps.Thresholds != nil {
+		assayv1.RegisterThresholdServiceServer(s.grpc, &thresholdService{srv: s})
+	}
+	if s.deps.Exporter != nil {
+		assayv1.RegisterExportServiceServer(s.grpc, &exportService{srv: s})
+	}
 	if s.deps.Peer != nil {
 		assayv1.RegisterPeerServiceServer(s.grpc, &peerService{srv: s})
 	}

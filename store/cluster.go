@@ -197,3 +197,15 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		return errors.Join(errs...)
 	})
 }
+
+// Nodes names the nodes that have used the shared database and were not forgotten, whether they run or not.
+func (s *Store) Nodes(ctx context.Context) (names []string, err error) {
+	if !s.cfg.shared() {
+		return nil, nil
+	}
+	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		names, err = readAll(ctx, q, scanValue[string], "SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node")
+		return err
+	})
+	return names, err
+}

@@ -112,6 +112,7 @@ type Images struct {
 	rates     struct{ images, database growth } // for Outlook
 
 	clockInDoubt  atomic.Bool
+	evictedOpen   atomic.Pointer[time.Time]     // when an image that awaited review was last evicted for space
 	partitionAges atomic.Pointer[partitionAges] // nil until retention has run
 	bucketCutoff  atomic.Pointer[cutoff]        // nil until retention has run
 

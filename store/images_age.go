@@ -92,10 +92,14 @@ func (im *Images) advanceClock(ctx context.Context, now time.Time) error {
 const clockWarning = "the clock is in doubt (not set, stepped by more than a day, or days after the last run), " +
 	"so nothing is deleted for its age: check the date; if it is right, this ends within an hour"
 
-// Warnings says when deletion by age is suspended, and when the bucket fails.
+// Warnings says when deletion by age is suspended, when operators lose images, and when the bucket fails.
 func (im *Images) Warnings() (warnings []string) {
 	if im.clockInDoubt.Load() {
 		warnings = append(warnings, clockWarning)
+	}
+	if at := im.evictedOpen.Load(); at != nil && time.Since(*at) < time.Hour {
+		warnings = append(warnings, "images that awaited review were deleted for space within the last hour: "+
+			"raise images.budget, free disk space, or lower images.days")
 	}
 	if fault := im.bucketFault.Load(); fault != nil {
 		warnings = append(warnings, *fault)
@@ -139,7 +143,7 @@ func (im *Images) publishCutoffs(ctx context.Context, now time.Time) error {
 
 // expired selects images of rank ?1 that were received before the wall time ?2 and recorded before the store's time ?3.
 // readImages adds the node as ?5.
-const expired = `image_state = 'kept' AND shed_rank = ?1 AND received < ?2
+const expired = `image_state = 'kept' AND ` + evictionRank + ` = ?1 AND received < ?2
 	AND n <= (SELECT c.revision FROM age_checkpoints c WHERE c.node = ?5 AND c.elapsed <= ?3 ORDER BY c.elapsed DESC LIMIT 1)
 	ORDER BY n LIMIT ?4`
 
@@ -157,7 +161,7 @@ func (im *Images) expire(ctx context.Context, now time.Time) error {
 	if err := im.publishCutoffs(ctx, now); err != nil {
 		return fmt.Errorf("read what is old: %w", err)
 	}
-	for rank, days := range [...]int{rankPass: im.cfg.PassDays, rankReviewed: im.cfg.Days, rankUnreviewed: im.cfg.Days} {
+	for rank, days := range [...]int{rankPass: im.cfg.PassDays, rankBulk: im.cfg.Days, rankReviewed: im.cfg.Days, rankUnreviewed: im.cfg.Days} {
 		if days == 0 || days > int(im.clock.elapsed/oneDay) {
 			continue
 		}

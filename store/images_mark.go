@@ -92,6 +92,7 @@ type imageRow struct {
 	xxh128 string
 	state  string
 	node   string // that holds the file
+	open   bool   // it awaits review
 }
 
 // readImages runs a query for this node's images; the terms follow WHERE.
@@ -104,9 +105,9 @@ func (s *Store) queryImages(ctx context.Context, terms string, args ...any) ([]i
 	var out []imageRow
 	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
 		out, err = readAll(ctx, q, func(rows *sql.Rows) (r imageRow, err error) {
-			err = rows.Scan(&r.n, &r.id, &r.ref, &r.size, &r.xxh128, &r.state, &r.node)
+			err = rows.Scan(&r.n, &r.id, &r.ref, &r.size, &r.xxh128, &r.state, &r.node, &r.open)
 			return r, err
-		}, "SELECT n, id, image_ref, image_size, image_xxh128, image_state, image_node FROM results WHERE "+terms, args...)
+		}, "SELECT n, id, image_ref, image_size, image_xxh128, image_state, image_node, open = 1 AND simulated = 0 FROM results WHERE "+terms, args...)
 		return err
 	})
 	return out, err

@@ -99,10 +99,10 @@ func (im *Images) checkFiles(ctx context.Context, started time.Time) {
 }
 
 func (im *Images) checkKept(ctx context.Context) (lost int, err error) {
-	for rank := range 3 {
+	for rank := range rankReviewed + 1 {
 		var n int64
 		for {
-			rows, err := im.store.readImages(ctx, "image_state = 'kept' AND shed_rank = ?1 AND n > ?2 ORDER BY n LIMIT ?3", rank, n, reconcileBatch)
+			rows, err := im.store.readImages(ctx, "image_state = 'kept' AND "+evictionRank+" = ?1 AND n > ?2 ORDER BY n LIMIT ?3", rank, n, reconcileBatch)
 			if err != nil {
 				return lost, err
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -16,9 +17,13 @@ const shedBatch = 200
 // Eviction ranks, as the database computes them. The lowest is evicted first.
 const (
 	rankPass       = 0 // PASS and simulated
-	rankReviewed   = 1
+	rankBulk       = 1 // decided only in bulk
 	rankUnreviewed = 2
+	rankReviewed   = 3 // whatever the verdict: these are training data
 )
+
+// evictionRank must equal the expression of the index results_kept.
+const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE shed_rank END)"
 
 // retain is the goroutine that evicts images by age and for space.
 func (im *Images) retain(ctx context.Context) {
@@ -44,8 +49,7 @@ func (im *Images) retain(ctx context.Context) {
 }
 
 // Retain evicts expired images, then further ones until Budget is met and there is space for MinFree, the ballast and
-// recently refused images. The order is PASS and simulated, then reviewed, then unreviewed images, oldest first in
-// each. It also runs periodically.
+// recently refused images. The order is by rank, and the oldest first in each. It also runs periodically.
 func (im *Images) Retain(ctx context.Context) error {
 	select { // concurrent runs would evict twice as much
 	case im.retaining <- struct{}{}:
@@ -71,7 +75,7 @@ func (im *Images) freeSpace(ctx context.Context) error {
 		if err != nil || over <= 0 {
 			return err
 		}
-		rows, err := im.store.readImages(ctx, fmt.Sprintf("image_state = 'kept' ORDER BY shed_rank, n LIMIT %d", shedBatch))
+		rows, err := im.store.readImages(ctx, fmt.Sprintf("image_state = 'kept' ORDER BY %s, n LIMIT %d", evictionRank, shedBatch))
 		if err != nil {
 			return fmt.Errorf("find images to evict: %w", err)
 		}
@@ -81,6 +85,9 @@ func (im *Images) freeSpace(ctx context.Context) error {
 		enough := 0
 		for sum := int64(0); enough < len(rows) && sum < over; enough++ {
 			sum += rows[enough].size
+		}
+		if slices.ContainsFunc(rows[:enough], func(r imageRow) bool { return r.open }) {
+			im.evictedOpen.Store(new(time.Now()))
 		}
 		if err := im.evict(ctx, rows[:enough], cause); err != nil {
 			return err

@@ -16,8 +16,8 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	im := openImages(t, s, store.ImagesConfig{SyncEvery: time.Millisecond})
-	// 1, 2: failed, not reviewed. 3, 4: failed, reviewed. 5, 6: PASS. 7: simulated FAIL. Each newer than the one before
-	// it, so that age alone would give them up from 1 to 7.
+	// 1: not reviewed. 2: decided in bulk. 3: a real defect. 4: a false call, so PASS. 5, 6: PASS. 7: simulated FAIL.
+	// Age alone would give them up from 1 to 7.
 	for seq := uint64(1); seq <= 7; seq++ {
 		v := inspection.Fail
 		if seq == 5 || seq == 6 {
@@ -28,15 +28,18 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 		}))
 		until(t, "image to be kept", func() bool { return state(t, s, seq) == inspection.ImageKept })
 	}
-	for seq := uint64(3); seq <= 4; seq++ {
-		if _, err := s.Dispose(t.Context(), storetest.Key(seq).ID(), inspection.Disposition{ID: "w", Kind: inspection.RealDefect, DefectID: 1, Operator: "op"}); err != nil {
+	for seq, d := range map[uint64]inspection.Disposition{
+		2: {Kind: inspection.JudgedBad, Bulk: "b"}, 3: {Kind: inspection.RealDefect, DefectID: 1}, 4: {Kind: inspection.FalseCall, DefectID: 1},
+	} {
+		d.ID, d.Operator = "w", "op"
+		if _, err := s.Dispose(t.Context(), storetest.Key(seq).ID(), d); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for step, order := range []uint64{5, 6, 7, 3, 4, 1, 2} {
+	for step, order := range []uint64{5, 6, 7, 2, 1, 3, 4} {
 		reg := prometheus.NewRegistry()
 		im, err := store.NewImages(t.Context(), store.ImagesConfig{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour}, s, slog.New(slog.DiscardHandler), reg)
 		if err != nil {
@@ -47,6 +50,9 @@ func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
 		}
 		if got := state(t, s, order); got != inspection.ImageShed {
 			t.Errorf("budget for %d: image %d is %s, want it shed now", 6-step, order, got)
+		}
+		if got := im.Warnings(); (len(got) > 0) != (order == 1) {
+			t.Errorf("after image %d: warnings %q, want one only for an image that awaited review", order, got)
 		}
 		st, err := im.Stats(t.Context())
 		if err != nil {

@@ -218,16 +218,16 @@ func checkPlans(t *testing.T, s *Store) {
 	const images = "SELECT * FROM results WHERE image_node = ?1 AND image_state = "
 	frames, _ := (&partRow{Part: inspection.Part{Serial: "x"}}).frames()
 	for query, index := range map[string]string{
-		"SELECT * FROM parts p " + latestRun + " LIMIT 1":       "parts_current",
-		"SELECT * FROM parts p " + namedRun + " LIMIT 1":        "parts_run",
-		"SELECT * FROM " + frames + " ORDER BY r.received, r.n": "results_serial",
-		"SELECT * FROM results WHERE id = ?1":                   "results_id",
-		"SELECT * FROM results WHERE n = ?1":                    "results_pkey",
-		runsOfSerials:                                           "parts_current",
-		knownFrames:                                             "frame_keys_pkey",
-		"SELECT * FROM parts WHERE n = ?1":                      "parts_pkey",
-		images + "'pending' ORDER BY n LIMIT 5":                 "results_pending",
-		images + "'kept' ORDER BY shed_rank, n LIMIT 5":         "results_kept",
+		"SELECT * FROM parts p " + latestRun + " LIMIT 1":          "parts_current",
+		"SELECT * FROM parts p " + namedRun + " LIMIT 1":           "parts_run",
+		"SELECT * FROM " + frames + " ORDER BY r.received, r.n":    "results_serial",
+		"SELECT * FROM results WHERE id = ?1":                      "results_id",
+		"SELECT * FROM results WHERE n = ?1":                       "results_pkey",
+		runsOfSerials:                                              "parts_current",
+		knownFrames:                                                "frame_keys_pkey",
+		"SELECT * FROM parts WHERE n = ?1":                         "parts_pkey",
+		images + "'pending' ORDER BY n LIMIT 5":                    "results_pending",
+		images + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5": "results_kept",
 	} {
 		check(query, make([]any, strings.Count(query, "?")), index)
 	}

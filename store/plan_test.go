@@ -113,7 +113,7 @@ func TestListsWalkAnIndex(t *testing.T) {
 		}
 	}
 	for name, terms := range map[string]string{
-		"pending": "image_state = 'pending' ORDER BY n LIMIT 5", "room": "image_state = 'kept' ORDER BY shed_rank, n LIMIT 5",
+		"pending": "image_state = 'pending' ORDER BY n LIMIT 5", "room": "image_state = 'kept' ORDER BY " + evictionRank + ", n LIMIT 5",
 		"age": strings.ReplaceAll(expired, "?", ""),
 	} {
 		plan := explain(t, s, "SELECT id, image_size FROM results WHERE "+terms, nil)

@@ -22,7 +22,7 @@ func Command(ctx context.Context, t testing.TB, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// CommandWith is a run of Python with one more package from PyPI, such as "pymodbus==3.11.3". It is kept in .tools.
+// CommandWith is a run of Python with more packages from PyPI, such as "a==1.0 b==2.1". They are kept in .tools.
 func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...string) *exec.Cmd {
 	t.Helper()
 	program := python(ctx, t)
@@ -30,7 +30,7 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 	if _, err := os.Stat(home); err != nil {
 		fresh := fmt.Sprint(home, ".", os.Getpid())
 		defer func() { _ = os.RemoveAll(fresh) }()
-		said, err := run(ctx, t, program, "-m", "pip", "install", "--target", fresh, requirement)
+		said, err := run(ctx, t, program, append([]string{"-m", "pip", "install", "--no-compile", "--target", fresh}, strings.Fields(requirement)...)...)
 		if err != nil && strings.Contains(said, "connection broken by") {
 			skip(t, "PyPI cannot be reached: "+requirement+" is missing\n"+said)
 		}

@@ -81,7 +81,8 @@ func (a *app) resultsCommand() *cobra.Command {
 }
 
 const resultsHelp = "List the newest results, show one by id, or follow changes with --watch. Simulated frames are\n" +
-	"excluded by default. In a cluster, any node shows the results of all nodes.\n\n" +
+	"excluded by default. In a cluster, any node shows the results of all nodes. SCORE is the highest\n" +
+	"recorded score, called or not; \"-\" means that none was recorded.\n\n" +
 	"--json prints one result per line. If --limit cuts the list, the last line is {\"next_cursor\":\n" +
 	"\"...\"}: pass it to --cursor with the same filter for the next page. --watch prints {\"result\":\n" +
 	"..., \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the first\n" +
@@ -97,8 +98,9 @@ const receivedFormat = "01-02 15:04:05.000"
 
 // resultColumns are what resultRow fills.
 func resultColumns() []cli.Column {
-	return []cli.Column{{Name: "ID", Width: 32}, {Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "RECEIVED", Width: len(receivedFormat), Drop: 1},
-		{Name: "INFER MS", Width: 8, Drop: 3}, {Name: "LINE/STATION/CAMERA", Width: 24, Drop: 4}, {Name: "IMAGE", Width: 7, Drop: 2}, {Name: cli.WhyColumn, Width: cli.LastColumn}}
+	return []cli.Column{{Name: "ID", Width: 32}, {Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "SCORE", Width: 5, Drop: 1},
+		{Name: "RECEIVED", Width: len(receivedFormat), Drop: 2},
+		{Name: "INFER MS", Width: 8, Drop: 4}, {Name: "LINE/STATION/CAMERA", Width: 24, Drop: 5}, {Name: "IMAGE", Width: 7, Drop: 3}, {Name: cli.WhyColumn, Width: cli.LastColumn}}
 }
 
 func (a *app) listResults(ctx context.Context, client assayv1.ResultServiceClient, req *assayv1.ListResultsRequest, limit int, all bool) error {
@@ -198,7 +200,8 @@ func resultRow(r *assayv1.Result) []string {
 		infer = cli.Milliseconds(t.AsDuration())
 	}
 	return []string{
-		r.GetId(), cli.Dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), r.GetReceived().AsTime().Local().Format(receivedFormat), infer,
+		r.GetId(), cli.Dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), scoreColumn(r),
+		r.GetReceived().AsTime().Local().Format(receivedFormat), infer,
 		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageColumn(r.GetImage()), cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
 	}
 }

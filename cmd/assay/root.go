@@ -61,10 +61,10 @@ func (a *app) addCommands(root *cobra.Command) {
 			root.AddCommand(c)
 		}
 	}
-	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand(), a.alarmsCommand())
+	group("See results", a.resultsCommand(), a.partsCommand(), a.interlockCommand(), a.exportCommand(), a.alarmsCommand())
 	group("Operate", a.statusCommand(), a.clusterCommand(), a.streamCommand(), a.jobCommand(), a.releaseCommand(),
 		a.deliveriesCommand(), cameras.Command(&a.App), a.hermesCommand())
-	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.templateCommand(), a.evalCommand())
+	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.thresholdsCommand(), a.templateCommand(), a.evalCommand())
 	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
 	shown := demo.Commands{Receive: receive, PrintPart: a.received, DrawResult: a.drawResult}
 	group("Try it", demo.Command(&a.App, shown), a.renderCommand(), bench.Command(&a.App), a.receiveCommand())

@@ -1,9 +1,12 @@
 // The views and dialogs that the top bar offers beside the review lists. Each lives in a folder of its own.
+import { Download } from 'lucide-react'
 import type { ComponentType } from 'react'
 import { Line } from './line/Line.tsx'
+import { ExportDialog } from './export/ExportDialog.tsx'
 import type { Me } from './node.ts'
 import type { Route } from './route.ts'
 import type { Language } from './text.ts'
+import { ThresholdsView } from './thresholds/ThresholdsView.tsx'
 
 /** who is the name under which changes are recorded. */
 export interface ViewProps { route: Route; me: Me; who: string }
@@ -18,7 +21,9 @@ export interface Action extends Entry { Icon: ComponentType<{ size?: number }>; 
 
 export const views: View[] = [
   { name: 'line', title: { en: 'Line', zh: '产线' }, Component: Line },
+  { name: 'thresholds', title: { en: 'Thresholds', zh: '阈值' }, Component: ThresholdsView },
 ]
 
 export const actions: Action[] = [
+  { name: 'export', title: { en: 'Export', zh: '导出' }, Icon: Download, Component: ExportDialog },
 ]

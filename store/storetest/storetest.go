@@ -27,6 +27,7 @@ type Store interface {
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
 	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
+	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
 	DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error)
@@ -66,6 +67,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"lists agree with the record":        listsAgree,
 		"concurrent commits all count":       concurrentCommits,
 		"parts of stations":                  partsOfStations,
+		"parts with frames":                  partsWithFrames,
 		"runs of parts":                      runsOfParts,
 		"parts in their order":               partsInTheirOrder,
 		"what is no part":                    whatIsNoPart,

@@ -1,0 +1,118 @@
+// Package export writes recorded parts, results and defects as tables, and operator decisions as training data. See
+// docs/export.md. It knows nothing of transports or callers.
+package export
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"reflect"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	maxRunning = 2
+	pageSize   = 200
+	bufferSize = 64 << 10
+)
+
+// Records reads the store. store.Store implements it.
+type Records interface {
+	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
+	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
+}
+
+// Images opens the image of a result, on whichever node it is.
+type Images interface {
+	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
+}
+
+// Exporter is safe for concurrent use.
+type Exporter struct {
+	records Records
+	images  Images
+	running chan struct{}
+}
+
+// New returns an exporter. It starts nothing.
+func New(records Records, images Images) *Exporter {
+	return &Exporter{records: records, images: images, running: make(chan struct{}, maxRunning)}
+}
+
+// Export writes one file, the newest record first. After an error the file is incomplete, and a Parquet file or ZIP
+// archive lacks its footer. inspection.ErrInvalid and ErrOverloaded come before the first byte.
+func (e *Exporter) Export(ctx context.Context, req inspection.ExportRequest, w io.Writer) (sum inspection.ExportSummary, err error) {
+	select {
+	case e.running <- struct{}{}:
+		defer func() { <-e.running }()
+	default:
+		return sum, fmt.Errorf("%w: %d exports are running: try again when one has ended", inspection.ErrOverloaded, maxRunning)
+	}
+	q, out := req.Query, bufio.NewWriterSize(w, bufferSize)
+	q.Cursor, q.Ascending, q.Limit = "", false, pageSize // ascending, an export would chase a running line
+	switch req.Table {
+	case "parts":
+		sum.Rows, err = writeTable(out, req.Format, func(write func(partRow) error) error { return e.eachPart(ctx, q, write) })
+	case "results":
+		sum.Rows, err = writeTable(out, req.Format, func(write func(resultRow) error) error {
+			return e.eachResult(ctx, q, func(r inspection.Result) error { return write(newResultRow(r)) })
+		})
+	case "defects":
+		sum.Rows, err = writeTable(out, req.Format, func(write func(defectRow) error) error {
+			return e.eachResult(ctx, q, func(r inspection.Result) error { return eachDefect(r, q.DefectClass, write) })
+		})
+	case "labels":
+		sum, err = e.writeLabels(ctx, q, req.Format, out)
+	default:
+		err = fmt.Errorf("%w: table %.40q: use parts, results, defects or labels", inspection.ErrInvalid, req.Table)
+	}
+	if err != nil {
+		return sum, err
+	}
+	return sum, out.Flush()
+}
+
+func (e *Exporter) eachResult(ctx context.Context, q inspection.Query, visit func(inspection.Result) error) error {
+	for {
+		page, err := e.records.List(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, r := range page.Results {
+			if err := visit(r); err != nil {
+				return err
+			}
+		}
+		if q.Cursor = page.Next; q.Cursor == "" {
+			return nil
+		}
+	}
+}
+
+func (e *Exporter) eachPart(ctx context.Context, q inspection.Query, write func(partRow) error) error {
+	parts, err := partQuery(q)
+	if err != nil {
+		return err
+	}
+	var writeErr error
+	err = e.records.EachPart(ctx, parts, func(p inspection.Part, frames []inspection.Result) bool {
+		writeErr = write(newPartRow(p, frames))
+		return writeErr == nil
+	})
+	return cmp.Or(err, writeErr)
+}
+
+// partQuery copies the fields of the same name. It refuses any other, so that no filter is ever ignored.
+func partQuery(q inspection.Query) (parts inspection.PartQuery, _ error) {
+	for field, value := range reflect.ValueOf(q).Fields() {
+		if to := reflect.ValueOf(&parts).Elem().FieldByName(field.Name); to.IsValid() {
+			to.Set(value)
+		} else if !value.IsZero() {
+			return parts, fmt.Errorf("%w: parts have no filter %s: leave it out, or export results", inspection.ErrInvalid, field.Name)
+		}
+	}
+	return parts, nil
+}

@@ -1,0 +1,179 @@
+package export
+
+import (
+	"archive/zip"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"image/png"
+	"io"
+	"time"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+)
+
+// maxEntries bounds the images plus boxes of an archive. Their list stays in memory until the end.
+const maxEntries = 200_000
+
+// Why a result with a disposition is no training data.
+const (
+	leftUndecided = "undecided"
+	leftNoBox     = "defect_not_located"
+	leftNotJudged = "not_judged"
+	leftNoImage   = "no_image"
+)
+
+type label struct {
+	class string
+	box   inspection.Box
+}
+
+// example is an image in the archive.
+type example struct {
+	id                           inspection.ResultID
+	extension, serial, reference string
+	recipe                       inspection.RecipeRef
+	width, height                int
+	labels                       []label
+}
+
+// labelsOf returns all defects of a frame, or why they are not all known. A trainer takes whatever has no box for
+// good, so a frame is labelled completely or not at all.
+func labelsOf(r inspection.Result) (labels []label, leftOut string) {
+	f := truth.Of(r)
+	switch {
+	case f.Truth == inspection.TruthUndecided, inspection.IsHeld(r.Dispositions):
+		return nil, leftUndecided
+	case truth.Scored(r) < 0: // the operator vouched for the part, and the image may show anything
+		return nil, leftNotJudged
+	}
+	for _, d := range f.Defects {
+		l := label{cmp.Or(d.By.Class, d.Class), d.Box}
+		switch {
+		case d.Decision == "":
+			return nil, leftUndecided
+		case d.Decision == inspection.FalseCall:
+		case d.By.AppliesToWholeFrame(), l.class == "", l.box == inspection.Box{}:
+			return nil, leftNoBox
+		default:
+			labels = append(labels, l)
+		}
+	}
+	if f.Truth == inspection.TruthDefective && len(labels) == 0 {
+		return nil, leftNoBox
+	}
+	return labels, ""
+}
+
+func (e *Exporter) writeLabels(ctx context.Context, q inspection.Query, format string, w io.Writer) (sum inspection.ExportSummary, _ error) {
+	set := &dataset{zip: zip.NewWriter(w), at: time.Now()}
+	annotate, ok := map[string]func() error{"coco": set.writeCOCO, "yolo": set.writeYOLO}[format]
+	if !ok {
+		return sum, fmt.Errorf("%w: format %.40q: use coco or yolo for labels", inspection.ErrInvalid, format)
+	}
+	sum.LeftOut, q.Decided = map[string]int64{}, true
+	if err := e.eachResult(ctx, q, func(r inspection.Result) error {
+		leftOut, err := e.addExample(ctx, set, r)
+		if err != nil {
+			return fmt.Errorf("result %s: %w", r.ID, err)
+		}
+		if leftOut != "" {
+			sum.LeftOut[leftOut]++
+		}
+		return ctx.Err()
+	}); err != nil {
+		return sum, err
+	}
+	sum.Rows = int64(len(set.examples))
+	if err := cmp.Or(annotate(), set.addJSON("summary.json", map[string]any{"images": sum.Rows, "left_out": sum.LeftOut})); err != nil {
+		return sum, err
+	}
+	return sum, set.zip.Close()
+}
+
+func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Result) (leftOut string, _ error) {
+	labels, leftOut := labelsOf(r)
+	if leftOut != "" {
+		return leftOut, nil
+	}
+	im, err := e.readImage(ctx, r.ID)
+	if errors.Is(err, inspection.ErrNotFound) {
+		return leftNoImage, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	h, err := imaging.ReadHeader(im, imaging.DefaultLimits())
+	if err != nil {
+		return "", err
+	}
+	for i, l := range labels {
+		b := inspection.Box{X1: max(l.box.X1, 0), Y1: max(l.box.Y1, 0), X2: min(l.box.X2, float64(h.Width)), Y2: min(l.box.Y2, float64(h.Height))}
+		if labels[i].box = b; b.W() <= 0 || b.H() <= 0 {
+			return leftNoBox, nil
+		}
+	}
+	if set.entries += 1 + len(labels); set.entries > maxEntries {
+		return "", fmt.Errorf("%w: there are more than %d images and boxes: export a shorter period", inspection.ErrRefused, maxEntries)
+	}
+	ex := example{
+		id: r.ID, extension: ".png", serial: r.Frame.Serial, reference: r.Frame.ReferenceKey(), recipe: judgementOf(r).Recipe,
+		width: h.Width, height: h.Height, labels: labels,
+	}
+	// Boxes refer to the upright image, and not every loader applies the EXIF orientation.
+	convert := im.Format == inspection.FormatRaw || h.Orientation.Turned()
+	if im.Format == inspection.FormatJPEG && !convert {
+		ex.extension = ".jpg"
+	}
+	set.examples = append(set.examples, ex)
+	if !convert {
+		return "", set.add("images/"+ex.file(), im.Data.Bytes())
+	}
+	w, err := set.create("images/" + ex.file())
+	if err != nil {
+		return "", err
+	}
+	return "", writePNG(w, im)
+}
+
+func (ex example) file() string { return string(ex.id) + ex.extension }
+
+func (e *Exporter) readImage(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
+	content, info, err := e.images.Open(ctx, id)
+	if err != nil {
+		return inspection.Image{}, err
+	}
+	defer func() { _ = content.Close() }()
+	data, err := io.ReadAll(content)
+	return inspection.Image{
+		Format: info.Format, PixelFormat: info.PixelFormat, Width: info.Width, Height: info.Height, Stride: info.Stride,
+		Data: inspection.NewBuffer(nil, data),
+	}, err
+}
+
+// writePNG decodes as the node does for its models, so that a Bayer image gives the same pixels.
+func writePNG(w io.Writer, im inspection.Image) error {
+	worker, err := imaging.NewWorker(imaging.DefaultLimits())
+	if err != nil {
+		return err
+	}
+	defer worker.Close()
+	p := imaging.NewPicture()
+	defer p.Close()
+	if err := worker.Show(im, p); err != nil {
+		return err
+	}
+	enc, bounds, pix := png.Encoder{CompressionLevel: png.BestSpeed}, image.Rect(0, 0, p.Width(), p.Height()), p.Bytes()
+	if p.Channels() == 1 {
+		return enc.Encode(w, &image.Gray{Pix: pix, Stride: p.Width(), Rect: bounds})
+	}
+	rgb := image.NewRGBA(bounds)
+	for i := range p.Width() * p.Height() {
+		copy(rgb.Pix[4*i:], []byte{pix[3*i+2], pix[3*i+1], pix[3*i], 0xff})
+	}
+	return enc.Encode(w, rgb)
+}

@@ -1,0 +1,199 @@
+package export
+
+import (
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+)
+
+// The row types define the tables. An empty string, a zero time and a nil pointer are null. Readers depend on the
+// columns: add new ones at the end, and to docs/export.md.
+
+// origin begins every row.
+type origin struct {
+	Received  time.Time `column:"received"`
+	Line      string    `column:"line"`
+	Station   string    `column:"station"`
+	Serial    string    `column:"serial"`
+	RunID     string    `column:"run_id"`
+	Lot       string    `column:"lot"`
+	WorkOrder string    `column:"work_order"`
+	Product   string    `column:"product"`
+	Recipe    string    `column:"recipe"`
+	Revision  *int      `column:"recipe_revision"`
+}
+
+type partRow struct {
+	ID string `column:"part_id"`
+	origin
+	Run       int       `column:"run"`
+	Verdict   string    `column:"verdict"`
+	Automatic string    `column:"automatic_verdict"`
+	Decision  string    `column:"decision"`
+	Score     *float64  `column:"score"`
+	Frames    int       `column:"frames"`
+	Complete  bool      `column:"complete"`
+	Replaced  bool      `column:"replaced"`
+	DecidedAt time.Time `column:"decided_at"`
+}
+
+func newPartRow(p inspection.Part, frames []inspection.Result) partRow {
+	row := partRow{
+		ID: string(p.ID), Run: p.Run, Verdict: p.Verdict.String(), Decision: string(truth.OfPart(p, frames)),
+		Frames: p.Frames(), Complete: p.Complete, Replaced: p.Replaced,
+		origin: origin{p.First, p.Line, p.Station, p.Serial, p.RunID, p.Lot, p.WorkOrder, p.Product, p.Recipe, nonZero(p.RecipeRevision)},
+	}
+	var verdicts []inspection.Verdict
+	if !p.Complete {
+		verdicts = append(verdicts, inspection.Undetermined)
+	}
+	for _, r := range frames {
+		verdicts, row.Score = append(verdicts, automatic(r)), highest(row.Score, judgementOf(r))
+		if at := lastDisposition(r).At; at.After(row.DecidedAt) {
+			row.DecidedAt = at
+		}
+	}
+	if len(frames) >= p.Frames() {
+		row.Automatic = inspection.Strictest(verdicts...).String()
+	}
+	return row
+}
+
+// frameOrigin begins the rows of results and defects.
+type frameOrigin struct {
+	ID string `column:"result_id"`
+	origin
+	Camera    string `column:"camera"`
+	View      string `column:"view"`
+	Model     string `column:"model"`
+	Version   string `column:"model_version"`
+	Simulated bool   `column:"simulated"`
+}
+
+func originOf(r inspection.Result, j inspection.Judgement) frameOrigin {
+	f := r.Frame
+	return frameOrigin{
+		ID: string(r.ID), Camera: f.Key.Camera, View: f.View, Model: j.Model.Name, Version: j.Model.Version, Simulated: f.Simulated,
+		origin: origin{r.Received, f.Key.Line, f.Key.Station, f.Serial, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe, nonZero(j.Recipe.Revision)},
+	}
+}
+
+type resultRow struct {
+	frameOrigin
+	Captured  time.Time `column:"captured"`
+	Verdict   string    `column:"verdict"`
+	Reason    string    `column:"reason"`
+	Automatic string    `column:"automatic_verdict"`
+	Decision  string    `column:"decision"`
+	Score     *float64  `column:"score"`
+	Called    *int      `column:"called_defects"`
+	Image     string    `column:"image"`
+	Bulk      string    `column:"bulk_decision"`
+	author
+}
+
+type author struct {
+	Operator  string    `column:"operator"`
+	DecidedAt time.Time `column:"decided_at"`
+	Comment   string    `column:"comment"`
+}
+
+func newResultRow(r inspection.Result) resultRow {
+	j, last := judgementOf(r), lastDisposition(r)
+	row := resultRow{
+		frameOrigin: originOf(r, j), Captured: r.Frame.CapturedAt, Verdict: r.Effective.Verdict.String(),
+		Reason: string(r.Effective.Reason), Automatic: automatic(r).String(), Decision: string(truth.Of(r).Truth),
+		Score: highest(nil, j), Bulk: last.Bulk, author: author{last.Operator, last.At, last.Comment},
+	}
+	if j.Source == inspection.SourceModel || len(j.Called()) > 0 {
+		row.Called = new(len(j.Called()))
+	}
+	if r.Image.Size > 0 {
+		row.Image = r.Image.State.String()
+	}
+	return row
+}
+
+type defectRow struct {
+	frameOrigin
+	Judgement    *int     `column:"judgement"`
+	DefectID     *int     `column:"defect_id"`
+	Class        string   `column:"class"`
+	Code         string   `column:"code"`
+	Severity     *int     `column:"severity"`
+	Score        *float64 `column:"score"`
+	Called       bool     `column:"called"`
+	X1           *float64 `column:"x1"`
+	Y1           *float64 `column:"y1"`
+	X2           *float64 `column:"x2"`
+	Y2           *float64 `column:"y2"`
+	Region       string   `column:"region"`
+	Unit         string   `column:"unit"`
+	Decision     string   `column:"decision"`
+	DecidedClass string   `column:"operator_class"`
+	DecidedCode  string   `column:"operator_code"`
+	author
+}
+
+// eachDefect writes a result's defects of one class, or of all if it is empty.
+func eachDefect(r inspection.Result, class string, write func(defectRow) error) error {
+	for _, d := range truth.Of(r).Defects {
+		if class != "" && d.Class != class {
+			continue
+		}
+		row := defectRow{
+			frameOrigin: originOf(r, judgementOf(r)), Class: d.Class, Code: d.Code, Severity: nonZero(d.Severity),
+			Called: d.Called, Region: d.Region, Unit: d.Unit, Decision: string(d.Decision),
+			DecidedClass: d.By.Class, DecidedCode: d.By.Code, author: author{d.By.Operator, d.By.At, d.By.Comment},
+		}
+		if d.Decision == "" {
+			row.Decision = string(inspection.TruthUndecided)
+		}
+		if d.Decision != inspection.Escape {
+			row.frameOrigin, row.Judgement, row.DefectID, row.Score = originOf(r, r.Judgements[d.Judgement]), &d.Judgement, &d.ID, &d.Score
+		}
+		if b := d.Box; b != (inspection.Box{}) {
+			row.X1, row.Y1, row.X2, row.Y2 = &b.X1, &b.Y1, &b.X2, &b.Y2
+		}
+		if err := write(row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// judgementOf prefers a model's late judgement to the fallback before it.
+func judgementOf(r inspection.Result) inspection.Judgement {
+	if i := truth.Scored(r); i >= 0 {
+		return r.Judgements[i]
+	}
+	return r.Primary()
+}
+
+func automatic(r inspection.Result) inspection.Verdict {
+	return inspection.Effective(r.Judgements, r.Announced, nil).Verdict
+}
+
+func highest(score *float64, j inspection.Judgement) *float64 {
+	for _, d := range j.Defects {
+		if score == nil || d.Score > *score {
+			score = new(d.Score)
+		}
+	}
+	return score
+}
+
+func lastDisposition(r inspection.Result) inspection.Disposition {
+	if active := inspection.ActiveDispositions(r.Dispositions); len(active) > 0 {
+		return active[len(active)-1]
+	}
+	return inspection.Disposition{}
+}
+
+func nonZero(n int) *int {
+	if n == 0 {
+		return nil
+	}
+	return &n
+}

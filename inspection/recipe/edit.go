@@ -1,0 +1,164 @@
+package recipe
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// ErrLayout means that a valid recipe is written in a way that SetThresholds cannot edit.
+var ErrLayout = errors.New("the file's layout cannot be edited automatically")
+
+// SetThresholds returns a recipe's text with new thresholds for one entry of classes. It edits the text in place,
+// because encoding the YAML again would lose blank lines and alignment. comment, one line, is appended. The error wraps
+// inspection.ErrInvalid or ErrLayout.
+func SetThresholds(text []byte, class string, to inspection.Thresholds, comment string) ([]byte, error) {
+	want := read("the recipe", text)
+	if len(want.errs) > 0 {
+		return nil, want.errs
+	}
+	if err := checkThresholds(&want.recipe, class, to); err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(text) {
+		return nil, ErrLayout
+	}
+	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	e := editor{text: string(body), class: class, newline: "\n"}
+	if strings.Contains(e.text, "\r\n") {
+		e.newline = "\r\n"
+	}
+	e.set("review_at", to.ReviewAt, "reject_at")
+	if to.RejectAt == inspection.NeverReject {
+		e.remove("reject_at")
+	} else {
+		e.set("reject_at", to.RejectAt, "review_at")
+	}
+	if !strings.HasSuffix(e.text, "\n") {
+		e.text += e.newline
+	}
+	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text+"# "+comment+e.newline))
+
+	// Whatever the layout did to the edit, the result must be the same recipe but for the two numbers.
+	rule := want.recipe.Classes[class]
+	rule.ReviewAt, rule.RejectAt = to.ReviewAt, to.RejectAt
+	want.recipe.Classes[class] = rule
+	if got := read("the recipe", edited); len(got.errs) > 0 || got.folder != want.folder || !reflect.DeepEqual(got.recipe, want.recipe) {
+		return nil, ErrLayout
+	}
+	return edited, nil
+}
+
+func checkThresholds(r *inspection.Recipe, class string, to inspection.Thresholds) error {
+	switch rule, ok := r.Classes[class]; {
+	case !ok || rule.Ignore:
+		return fmt.Errorf("%w: class %.80q has no thresholds: name a key of classes that is not ignored", inspection.ErrInvalid, class)
+	case !(to.ReviewAt >= r.ReportAt && to.ReviewAt <= 1):
+		return fmt.Errorf("%w: review_at is %g: give %g (report_at) to 1", inspection.ErrInvalid, to.ReviewAt, r.ReportAt)
+	case to.RejectAt != inspection.NeverReject && !(to.RejectAt >= to.ReviewAt && to.RejectAt <= 1):
+		return fmt.Errorf("%w: reject_at is %g: give %g (review_at) to 1, or 2 for never", inspection.ErrInvalid, to.RejectAt, to.ReviewAt)
+	case to.ReviewAt == rule.ReviewAt && to.RejectAt == rule.RejectAt:
+		return fmt.Errorf("%w: class %s has these thresholds already: change one", inspection.ErrInvalid, class)
+	}
+	return nil
+}
+
+// editor changes the numbers of one class. A step that does not find its place does nothing.
+type editor struct{ text, class, newline string }
+
+// entry locates "key: number" by byte offsets.
+type entry struct {
+	line, key, value, end, lineEnd int
+	flow                           bool // within { }
+}
+
+func (e *editor) find(name string) (at entry, ok bool) {
+	_, classes := child((&reader{}).document([]byte(e.text)), "classes")
+	_, class := child(classes, e.class)
+	key, value := child(class, name)
+	if key == nil {
+		return at, false
+	}
+	at = entry{key: e.offset(key), value: e.offset(value), flow: class.Style&yaml.FlowStyle != 0}
+	if !strings.HasPrefix(e.text[at.value:], value.Value) {
+		return at, false
+	}
+	at.line, at.end = strings.LastIndexByte(e.text[:at.key], '\n')+1, at.value+len(value.Value)
+	at.lineEnd = at.end + strings.IndexAny(e.text[at.end:]+"\n", "\r\n")
+	return at, true
+}
+
+func child(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+	for i := 0; mapping != nil && i+1 < len(mapping.Content); i += 2 {
+		if mapping.Content[i].Value == name {
+			return mapping.Content[i], mapping.Content[i+1]
+		}
+	}
+	return nil, nil
+}
+
+// offset converts a position, whose column counts characters, to bytes.
+func (e *editor) offset(n *yaml.Node) int {
+	line, column := 1, 1
+	for i, r := range e.text {
+		if line == n.Line && column == n.Column {
+			return i
+		}
+		if column++; r == '\n' {
+			line, column = line+1, 1
+		}
+	}
+	return len(e.text)
+}
+
+func (e *editor) replace(from, to int, with string) { e.text = e.text[:from] + with + e.text[to:] }
+
+// set changes a number, or adds it after its sibling.
+func (e *editor) set(name string, value float64, sibling string) {
+	number := strconv.FormatFloat(value, 'f', -1, 64)
+	if at, ok := e.find(name); ok {
+		if old, err := strconv.ParseFloat(e.text[at.value:at.end], 64); err != nil || old != value {
+			e.replace(at.value, at.end, number)
+		}
+		return
+	}
+	switch at, ok := e.find(sibling); {
+	case ok && at.flow:
+		e.replace(at.end, at.end, ", "+name+": "+number)
+	case ok:
+		e.replace(at.lineEnd, at.lineEnd, e.newline+e.text[at.line:at.key]+name+": "+number)
+	}
+}
+
+var (
+	separatorAfter  = regexp.MustCompile(`^[ \t]*,[ \t]*`)
+	separatorBefore = regexp.MustCompile(`,[ \t]*$`)
+)
+
+// remove deletes an entry with one of its commas. A comment on its line stays.
+func (e *editor) remove(name string) {
+	at, ok := e.find(name)
+	if !ok {
+		return
+	}
+	before, after := e.text[at.line:at.key], e.text[at.end:at.lineEnd]
+	switch {
+	case cmp.Or(strings.TrimSpace(before), strings.Trim(after, " \t,")) == "":
+		e.replace(at.line, min(at.lineEnd+len(e.newline), len(e.text)), "")
+	case separatorAfter.MatchString(after):
+		e.replace(at.key, at.end+len(separatorAfter.FindString(after)), "")
+	default:
+		e.replace(at.key-len(separatorBefore.FindString(before)), at.end, "")
+	}
+}

@@ -1,0 +1,122 @@
+// Package truth derives ground truth from the dispositions of a result. Bulk decisions and withdrawn dispositions
+// give none, and neither does a PASS that nobody looked at.
+package truth
+
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Frame is what operators found in one frame.
+type Frame struct {
+	Truth   inspection.Truth // good, defective or undecided
+	Defects []Defect         // those that were called or decided, each once, then the escapes
+}
+
+// Defect is a model's defect with its decision, or an escape.
+type Defect struct {
+	inspection.Defect                            // of an escape only Box, which may be zero
+	Judgement         int                        // index into the result's judgements; -1 for an escape
+	Decision          inspection.DispositionKind // RealDefect, FalseCall, Escape, or empty
+	By                inspection.Disposition     // that decided; it may concern the whole frame
+}
+
+// Of applies a result's dispositions in the order of inspection.Effective.
+func Of(r inspection.Result) Frame {
+	all := inspection.IndividualDispositions(r.Dispositions)
+	f := Frame{Truth: inspection.TruthUndecided}
+	switch e := inspection.Effective(r.Judgements, r.Announced, all); {
+	case e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
+		f.Truth = inspection.TruthDefective
+	case len(all) > 0 && e.Verdict == inspection.Pass && r.Effective.Verdict == inspection.Pass:
+		f.Truth = inspection.TruthGood
+	}
+	whole, standing := lastOnFrame(all)
+	for i, j := range r.Judgements {
+		for _, d := range j.Defects {
+			if found := decide(i, d, whole, standing); j.Role != inspection.RoleShadow && (d.Called || found.Decision != "") {
+				f.add(found)
+			}
+		}
+	}
+	for _, d := range standing {
+		if d.Kind == inspection.Escape {
+			f.Defects = append(f.Defects, Defect{Defect: inspection.Defect{Box: d.Box}, Judgement: -1, Decision: d.Kind, By: d})
+		}
+	}
+	return f
+}
+
+// sameDefect is the IoU from which two judgements of an image found the same defect.
+const sameDefect = 0.5
+
+// add appends d unless an earlier judgement found it too. Then a decision on the defect itself outweighs one on the
+// frame, and "real" outweighs "false call".
+func (f *Frame) add(d Defect) {
+	i := slices.IndexFunc(f.Defects, func(k Defect) bool {
+		return k.Judgement < d.Judgement && k.Class == d.Class && k.Called == d.Called && (k.Box == d.Box || k.Box.Overlap(d.Box) >= sameDefect)
+	})
+	switch {
+	case i < 0:
+		f.Defects = append(f.Defects, d)
+	case d.By.Kind == inspection.RealDefect, d.By.Kind == inspection.FalseCall && f.Defects[i].By.Kind != inspection.RealDefect:
+		f.Defects[i].Decision, f.Defects[i].By = d.Decision, d.By
+	}
+}
+
+// lastOnFrame returns the last disposition on the whole frame, and those that it does not cancel.
+func lastOnFrame(all []inspection.Disposition) (whole inspection.Disposition, standing []inspection.Disposition) {
+	for i, d := range slices.Backward(all) {
+		if d.Kind == inspection.JudgedGood {
+			return d, all[i:]
+		}
+		if d.AppliesToWholeFrame() {
+			return d, all
+		}
+	}
+	return whole, all
+}
+
+func decide(judgement int, d inspection.Defect, whole inspection.Disposition, standing []inspection.Disposition) Defect {
+	out := Defect{Defect: d, Judgement: judgement}
+	switch {
+	case d.Called && whole.Kind == inspection.JudgedGood:
+		out.Decision, out.By = inspection.FalseCall, whole
+	case d.Called && whole.Kind == inspection.JudgedBad:
+		out.Decision, out.By = inspection.RealDefect, whole
+	}
+	for _, s := range standing {
+		if (s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall) && s.Judgement == judgement && s.DefectID == d.ID {
+			out.Decision, out.By = s.Kind, s
+		}
+	}
+	return out
+}
+
+// OfPart joins the frames of a part. One defective frame makes it defective. It is good if it is complete, an operator
+// found a frame good, and the model passed the others.
+func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
+	seen, open := false, !p.Complete || len(frames) < p.Frames()
+	for _, r := range frames {
+		switch t := Of(r).Truth; {
+		case t == inspection.TruthDefective:
+			return t
+		case t == inspection.TruthGood:
+			seen = true
+		case r.Effective.Verdict != inspection.Pass || inspection.Effective(r.Judgements, r.Announced, nil).Verdict != inspection.Pass:
+			open = true
+		}
+	}
+	if seen && !open {
+		return inspection.TruthGood
+	}
+	return inspection.TruthUndecided
+}
+
+// Scored returns the index of the first judgement that counts and in which a model judged a valid image, or -1.
+func Scored(r inspection.Result) int {
+	return slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
+		return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow
+	})
+}

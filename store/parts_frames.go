@@ -1,0 +1,76 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// framesBatch is how many results EachPart reads at once.
+const framesBatch = 200
+
+// EachPart visits the parts of a query with their frames, the newest first, until visit returns false. q.Limit does
+// not matter. No transaction is open during a visit. A part has at most 1000 frames here, without heatmap images.
+func (s *Store) EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error {
+	for q.Limit = framesBatch; ; {
+		page, err := s.ListParts(ctx, q)
+		if err != nil {
+			return err
+		}
+		for rest := page.Parts; len(rest) > 0; {
+			frames, err := s.framesOfFirst(ctx, rest)
+			if err != nil {
+				return fmt.Errorf("store: read the frames of parts: %w", err)
+			}
+			for i := range frames {
+				if !visit(rest[i], frames[i]) {
+					return nil
+				}
+			}
+			rest = rest[len(frames):]
+		}
+		if q.Cursor = page.Next; q.Cursor == "" {
+			return nil
+		}
+	}
+}
+
+// framesOfFirst returns the frames of as many parts as fill a batch, and of at least one.
+func (s *Store) framesOfFirst(ctx context.Context, parts []inspection.Part) (frames [][]inspection.Result, _ error) {
+	var ids []any
+	owner := map[inspection.ResultID]int{}
+	for i := 0; i < len(parts) && len(ids) < framesBatch; i++ {
+		for _, view := range parts[i].Views {
+			for _, id := range view.Results {
+				ids, owner[id] = append(ids, id), i
+			}
+		}
+		frames = append(frames, nil)
+	}
+	for batch := range slices.Chunk(ids, framesBatch) {
+		var sel selection
+		places := make([]string, framesBatch) // padded, so that there is one statement to prepare
+		for i := range places {
+			places[i] = sel.arg(batch[i%len(batch)])
+		}
+		query := "SELECT " + resultColumns + " FROM results r WHERE r.id IN (" + strings.Join(places, ", ") + ")"
+		var rows []*row
+		if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
+			return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+				if rows, err = readResults(ctx, q, materialized(query), sel.args...); err != nil {
+					return err
+				}
+				return loadEvidence(ctx, q, rows, withoutHeatmapPNG)
+			})
+		}); err != nil {
+			return nil, err
+		}
+		for _, r := range rows {
+			frames[owner[r.ID]] = append(frames[owner[r.ID]], r.Result)
+		}
+	}
+	return frames, nil
+}

@@ -1,0 +1,207 @@
+package thresholds
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// line is a catalog and a store in memory.
+type line struct {
+	texts []string // by revision, from 1
+	model inspection.ModelRef
+	parts [][]inspection.Result
+}
+
+func (l *line) revise(format string, args ...any) *line {
+	l.texts = append(l.texts, "name: r\nmodel: m\nbudget: 1s\nimage: {size: [100, 100]}\n"+fmt.Sprintf(format, args...)+"\n")
+	return l
+}
+
+func (l *line) Recipe(_ context.Context, _ string, revision int) (inspection.RecipeStatus, string, error) {
+	if revision == 0 {
+		revision = len(l.texts)
+	}
+	r := must(recipe.Parse("", []byte(l.texts[revision-1]), nil))
+	r.Revision = revision
+	return inspection.RecipeStatus{Recipe: r, Model: l.model, Ready: true}, l.texts[revision-1], nil
+}
+
+func (l *line) Resolve(string) (*inspection.Recipe, inspection.ModelRef, error) {
+	st, _, err := l.Recipe(context.Background(), "", 0)
+	return st.Recipe, l.model, err
+}
+
+func (*line) File(string) string { return "r.yaml" }
+
+func (l *line) EachPart(_ context.Context, _ inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error {
+	for _, frames := range slices.Backward(l.parts) {
+		if !visit(inspection.Part{Complete: true}, frames) {
+			break
+		}
+	}
+	return nil
+}
+
+type candidates = []inspection.Candidate
+
+func at(class string, score, x float64) inspection.Candidate {
+	return inspection.Candidate{Class: class, Score: score, Box: inspection.Box{X1: x, X2: x + 5, Y2: 5}}
+}
+
+func (l *line) judge(found candidates, said ...inspection.Disposition) inspection.Result {
+	r, _, _ := l.Resolve("")
+	facts := &inspection.ImageFacts{Width: 100, Height: 100}
+	ruling := r.Judge(inspection.Observation{Completed: true, Facts: facts, Candidates: found})
+	js := []inspection.Judgement{{Verdict: ruling.Verdict, Source: ruling.Source, Defects: ruling.Defects, Facts: facts, Model: l.model, Recipe: refOf(r)}}
+	return inspection.Result{Judgements: js, Dispositions: said, Effective: inspection.Effective(js, nil, said)}
+}
+
+func (l *line) add(frames ...inspection.Result) { l.parts = append(l.parts, frames) }
+
+func (l *line) report(class string, last int) inspection.ScoreReport {
+	return must(New(Deps{Parts: l, Catalog: l}).Scores(context.Background(), inspection.PartQuery{Limit: last}, class))
+}
+
+var (
+	good = inspection.Disposition{ID: "g", Kind: inspection.JudgedGood}
+	bad  = inspection.Disposition{Kind: inspection.JudgedBad}
+)
+
+// The forecast from what was recorded equals the verdict of the new recipe on everything that the model found.
+func TestForecastIsWhatTheRecipeWouldDo(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		n := func(from, to int) int { return rapid.IntRange(from, to).Draw(t, "n") }
+		text := fmt.Sprintf(`max_candidates: %d
+max_defects: %d
+regions: [{name: x, kind: exclude, polygon: [[0, 0], [20, 0], [20, 20], [0, 20]]}]
+classes: {a: {review_at: 0.4, reject_at: 0.9, max_count: 2}, dust: {ignore: true}, "*": {review_at: %%g, reject_at: %%g, max_count: %d}}`,
+			n(0, 8), n(1, 4), n(1, 3))
+		l, review := new(line).revise(text, 0.5, 0.8), n(1, 10)
+		to := inspection.Thresholds{ReviewAt: float64(review) / 10, RejectAt: float64(n(review, 10)) / 10}
+		next, want := new(line).revise(text, to.ReviewAt, to.RejectAt), inspection.Pass
+		var frames []inspection.Result
+		for range n(1, 2) {
+			var found candidates
+			for range n(0, 8) {
+				found = append(found, at([]string{"b", "a", "c", "dust"}[n(0, 3)], float64(n(0, 10))/10, float64(10*n(1, 9))))
+			}
+			frames, want = append(frames, l.judge(found)), inspection.Strictest(want, next.judge(found).Effective.Verdict)
+		}
+		l.add(frames...)
+		p := l.report("*", 0).Classes[0].Parts[0]
+		if got := p.Verdict(to); got != want && (to.ReviewAt >= p.Floor || got.StricterThan(want)) {
+			t.Fatalf("%+v at %v: got %s, want %s", p, to, got, want)
+		}
+	})
+}
+
+func TestTruthAndDefectScore(t *testing.T) {
+	l := new(line).revise("classes: {a: {review_at: 0.5}, b: {review_at: 0.5}}")
+	two, low := candidates{at("a", 0.9, 0), at("a", 0.6, 50)}, candidates{at("a", 0.4, 0), at("a", 0.3, 50)}
+	on := func(id int, kind inspection.DispositionKind) inspection.Disposition {
+		return inspection.Disposition{Kind: kind, DefectID: id}
+	}
+	escape := func(x float64) inspection.Disposition {
+		return inspection.Disposition{Kind: inspection.Escape, Class: "a", Box: at("", 0, x).Box}
+	}
+	check := func(what, want string, frames ...inspection.Result) {
+		l.add(frames...)
+		p := l.report("a", 1).Classes[0].Parts[0]
+		if got := fmt.Sprint(p.Truth, " ", p.DefectScore, p.Missed(inspection.Thresholds{ReviewAt: 0.7})); got != want {
+			t.Errorf("%s: got %s, want %s (truth, score, missed at 0.7)", what, got, want)
+		}
+	}
+	const undecided = "undecided -1 false"
+	check("unseen PASS", undecided, l.judge(low))
+	check("half decided", undecided, l.judge(two, on(1, inspection.FalseCall)))
+	check("one view waits", undecided, l.judge(two, good), l.judge(two))
+	check("bulk good", undecided, l.judge(two, inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "x"}))
+	check("bulk bad", undecided, l.judge(two, inspection.Disposition{Kind: inspection.JudgedBad, Bulk: "x"}))
+	check("withdrawn", undecided, l.judge(two, good, inspection.Disposition{Kind: inspection.Withdrawn, Of: "g"}))
+	check("good", "good -1 false", l.judge(two, good), l.judge(low))
+	check("corrected", "good -1 false", l.judge(two, on(1, inspection.RealDefect), good))
+	check("bad", "defective 0.9 false", l.judge(two, bad))
+	check("beside a false call", "defective 0.6 true", l.judge(two, on(1, inspection.FalseCall), on(2, inspection.RealDefect)))
+	check("escape", "defective 0.3 true", l.judge(low, escape(52)))
+	check("escape without a candidate", "defective -1 true", l.judge(low, escape(80)))
+	check("unknown class", "other_defect -1 true", l.judge(low, bad))
+	check("other class", "other_defect -1 false", l.judge(candidates{at("b", 0.6, 0)}, bad))
+}
+
+func TestWhatIsLeftOut(t *testing.T) {
+	l := new(line).revise("classes: {a: {review_at: 0.5}}")
+	l.add(l.judge(nil))
+	l.model.Digest = "next"
+	l.add(l.revise("tiling: {size: [64, 64], overlap: 8}\nclasses: {a: {review_at: 0.5}}").judge(nil))
+	l.add(l.revise("report_at: 0.4\nclasses: {a: {review_at: 0.5}}").judge(candidates{at("a", 0.35, 0)}))
+	l.add(l.judge(nil), inspection.Result{})
+	r := l.revise("classes: {a: {review_at: 0.3}}").report("", 0)
+	if o := r.Classes[0].Current; r.Parts != 4 || r.OtherModel != 1 || r.OtherSettings != 1 || r.NotJudged != 1 || o.Unknown != 1 || o.Pass != 0 {
+		t.Errorf("got %+v, want one part for each reason, and one unknown", r)
+	}
+}
+
+func TestProposal(t *testing.T) {
+	few, many := []float64{0.53, 0.58, 0.61, 0.7, 0.75}, slices.Repeat([]float64{0.7}, 30)
+	for _, c := range []struct {
+		what, want           string
+		good, bad, undecided []float64
+	}{
+		{"too few", "", nil, few[1:], nil},
+		{"the example of docs/teach.md", "{0.5 0.58}", []float64{0.51, 0.56}, few, nil},
+		{"a good part scores highest", "{0.5 2}", []float64{0.8}, few, nil},
+		{"an escape", "{0.41 0.5}", nil, append([]float64{0.43}, few...), nil},
+		{"too few to raise", "{0.5 0.68}", []float64{0.55}, many[1:], nil},
+		{"raised", "{0.57 0.68}", []float64{0.55}, many, nil},
+		{"an undecided part stays called", "{0.5 0.68}", []float64{0.55}, many, []float64{0.54}},
+	} {
+		l := new(line).revise("classes: {a: {review_at: 0.5}}")
+		add := func(scores []float64, said ...inspection.Disposition) {
+			for _, s := range scores {
+				l.add(l.judge(candidates{at("a", s, 0)}, said...))
+			}
+		}
+		add(c.good, good)
+		add(c.bad, bad)
+		add(c.undecided)
+		got, p := "", l.report("a", 0).Classes[0].Proposal
+		if p != nil {
+			got = fmt.Sprint(p.Thresholds)
+		}
+		if got != c.want || p != nil && p.Missed+p.FalseRejects+p.UndecidedReleased > 0 {
+			t.Errorf("%s: got %+v, want %s", c.what, p, c.want)
+		}
+	}
+}
+
+func TestOutcomes(t *testing.T) {
+	var file struct {
+		Parts    []inspection.ScoredPart
+		Outcomes []inspection.ThresholdOutcome
+	}
+	if err := json.Unmarshal(must(os.ReadFile("testdata/outcomes.json")), &file); err != nil {
+		t.Fatal(err)
+	}
+	now := file.Outcomes[0].Thresholds
+	for _, want := range file.Outcomes {
+		if got := outcome(file.Parts, now, want.Thresholds); got != want {
+			t.Errorf("got %+v\nwant %+v", got, want)
+		}
+	}
+}

@@ -1,0 +1,173 @@
+// Package thresholds shows how recorded parts scored, proposes thresholds, and writes them into a recipe's file
+// (ADR 0053). It runs no model: it applies the recipe to recorded candidates.
+package thresholds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+)
+
+const (
+	defaultParts = 1000
+	maxParts     = 10_000
+)
+
+// Parts reads parts with their frames, the newest first, until visit returns false. store.Store implements it.
+type Parts interface {
+	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
+}
+
+// Catalog knows recipes. catalog.Catalog implements it.
+type Catalog interface {
+	// Recipe returns a revision and its text; 0 is the one in force.
+	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
+	// Resolve returns the revision in force without reading the store.
+	Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error)
+	// File names the file within the recipe directory that defines a recipe, or is empty.
+	File(recipe string) string
+}
+
+// Peers are the other nodes of a cluster. cluster.Peers implements it.
+type Peers interface {
+	// WithRecipe says of each member whether it may have a recipe. One that does not answer may.
+	WithRecipe(ctx context.Context, recipe string) map[string]bool
+	// ApplyThresholds calls Service.Apply on a node.
+	ApplyThresholds(ctx context.Context, node string, c inspection.ThresholdChange) error
+}
+
+// Deps is what a Service works with.
+type Deps struct {
+	Node       string
+	RecipesDir string // empty: the node does not follow a directory
+	Parts      Parts
+	Catalog    Catalog
+	Peers      Peers                                   // nil: the node is alone
+	AllNodes   func(context.Context) ([]string, error) // with those that are off; needed with Peers
+	Log        *slog.Logger
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	deps    Deps
+	writing sync.Mutex // from comparing a file until it is replaced
+}
+
+// New returns a service. It starts nothing.
+func New(deps Deps) *Service { return &Service{deps: deps} }
+
+// Scores reports on the last q.Limit parts of q.Recipe (1 to 10,000; 0 means 1000), for one key of its classes or, if
+// class is empty, for all. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrNotFound or ErrNotReady.
+func (s *Service) Scores(ctx context.Context, q inspection.PartQuery, class string) (out inspection.ScoreReport, err error) {
+	last := cmp.Or(q.Limit, defaultParts)
+	if last < 1 || last > maxParts {
+		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
+	}
+	now, text, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
+	if err != nil {
+		return out, err
+	}
+	if !now.Ready {
+		return out, fmt.Errorf("%w: recipe %s has no model version whose scores would count: see 'assay recipes'", inspection.ErrNotReady, q.Recipe)
+	}
+	r := newReplay(now.Recipe)
+	names := r.classes
+	if class != "" {
+		if !slices.Contains(names, class) {
+			return out, fmt.Errorf("%w: class %.80q has no thresholds: name one of %q", inspection.ErrNotFound, class, names)
+		}
+		names = []string{class}
+	}
+	out = inspection.ScoreReport{Recipe: refOf(now.Recipe), Model: now.Model, History: history(text)}
+	c := collector{catalog: s.deps.Catalog, replay: r, report: &out, revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: now.Recipe}}
+	samples := make([][]sample, len(names))
+	err = s.deps.Parts.EachPart(ctx, q, func(p inspection.Part, results []inspection.Result) bool {
+		if frames := c.frames(ctx, p, results); frames != nil {
+			found := truth.OfPart(p, results)
+			for i, name := range names {
+				samples[i] = append(samples[i], r.sample(name, p, found, frames))
+			}
+		}
+		out.Parts++
+		return out.Parts < last && c.err == nil
+	})
+	for i, name := range names {
+		out.Classes = append(out.Classes, summarize(now.Recipe, name, samples[i]))
+	}
+	return out, errors.Join(err, c.err)
+}
+
+func refOf(r *inspection.Recipe) inspection.RecipeRef {
+	return inspection.RecipeRef{Name: r.Name, Revision: r.Revision, Digest: r.Digest}
+}
+
+// collector selects the parts whose scores the recipe in force would give too, and counts the others.
+type collector struct {
+	catalog   Catalog
+	replay    *replay
+	report    *inspection.ScoreReport
+	revisions map[inspection.RecipeRef]*inspection.Recipe // nil: it cannot be read any more
+	err       error
+}
+
+// frames returns nil for a part that is left out.
+func (c *collector) frames(ctx context.Context, p inspection.Part, results []inspection.Result) (frames []frame) {
+	if !p.Complete || len(results) < p.Frames() || slices.ContainsFunc(results, func(r inspection.Result) bool { return truth.Scored(r) < 0 }) {
+		c.report.NotJudged++
+		return nil
+	}
+	for _, r := range results {
+		j := r.Judgements[truth.Scored(r)]
+		if j.Model.Digest != c.report.Model.Digest {
+			c.report.OtherModel++
+			return nil
+		}
+		then := c.revision(ctx, j.Recipe)
+		if then == nil || !sameInput(then, c.replay.recipe, r.Frame.ReferenceKey()) {
+			c.report.OtherSettings++
+			return nil
+		}
+		f, ok := c.replay.frame(r, then)
+		if !ok {
+			c.report.NotJudged++
+			return nil
+		}
+		frames = append(frames, f)
+	}
+	c.replay.locate(frames)
+	return frames
+}
+
+// sameInput reports whether two revisions show a frame to the model in the same way.
+func sameInput(a, b *inspection.Recipe, template string) bool {
+	return a.Name == b.Name && a.Tiling == b.Tiling && a.Reference.Align == b.Reference.Align &&
+		a.Reference.Templates[template].Digest == b.Reference.Templates[template].Digest
+}
+
+func (c *collector) revision(ctx context.Context, ref inspection.RecipeRef) *inspection.Recipe {
+	if r, ok := c.revisions[ref]; ok {
+		return r
+	}
+	c.revisions[ref] = nil
+	switch st, _, err := c.catalog.Recipe(ctx, ref.Name, ref.Revision); {
+	case errors.Is(err, inspection.ErrNotFound), errors.Is(err, inspection.ErrUnknownRecipe), errors.Is(err, inspection.ErrInvalid):
+	case err != nil:
+		c.err = err
+	case st.Recipe.Digest == ref.Digest: // after a restore, a number may name another revision
+		r := *st.Recipe
+		r.Reference.Templates = maps.Clone(r.Reference.Templates)
+		for key, t := range r.Reference.Templates {
+			r.Reference.Templates[key] = inspection.Template{Digest: t.Digest} // the images may be large
+		}
+		c.revisions[ref] = &r
+	}
+	return c.revisions[ref]
+}
