@@ -88,16 +88,16 @@ func (s *Service) learnAutomatically(ctx context.Context, p product, last attemp
 	if min(changed, now.fresh.Good+now.fresh.Defective) < autoDecisions && now.retracted <= last.retracted {
 		return last, nil
 	}
-	c, err := s.learn(ctx, name, autoAuthor)
+	report, err := s.Learn(ctx, name, autoAuthor)
 	if err != nil {
 		return last, err
 	}
-	if next.note = holdBack(c.report, c.Outliers); next.note != "" {
+	if next.note = holdBack(report); next.note != "" {
 		return next, nil
 	}
 	// While this waited and trained, somebody may have rolled back or removed learn: auto.
 	if p, err = s.product(name); err == nil && p.auto && p.model.Ref == last.base {
-		_, err = s.Activate(ctx, inspection.Activation{Model: name, To: c.report.Version, By: autoAuthor})
+		_, err = s.Activate(ctx, inspection.Activation{Model: name, To: report.Version, By: autoAuthor})
 	}
 	return next, err
 }
@@ -110,13 +110,13 @@ func wentBack(a inspection.Activation) bool {
 }
 
 // holdBack says why a report is not enough for an activation without a person; empty if it is.
-func holdBack(r inspection.LearningReport, outliers []inspection.ResultID) string {
+func holdBack(r inspection.LearningReport) string {
 	switch {
 	case r.Outcome != inspection.OutcomeBetter:
 		return fmt.Sprintf("The last automatic attempt ended with %q.", r.Outcome)
-	case len(outliers) > 0:
+	case len(r.Outliers) > 0:
 		return fmt.Sprintf("Version %s waits for an engineer. It learned outliers as good, perhaps an empty fixture: "+
-			"check the results %v.", r.Version, outliers)
+			"check the results %v.", r.Version, r.Outliers)
 	case r.Candidate.Found < autoDefects || r.Passed < autoPassed:
 		return fmt.Sprintf("Version %s waits for an engineer. Automatic activation needs %d confirmed defects and "+
 			"%d images of passed parts; there are %d and %d.", r.Version, autoDefects, autoPassed, r.Candidate.Found, r.Passed)

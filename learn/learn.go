@@ -17,19 +17,14 @@ const maxConsidered = 8000
 // is stored, and replaces an earlier proposal. Nothing is activated. Errors wrap inspection.ErrUnknownModel,
 // ErrRefused, or ErrNotReady if an image or the database cannot be reached.
 func (s *Service) Learn(ctx context.Context, name, by string) (inspection.LearningReport, error) {
-	c, err := s.learn(ctx, name, by)
-	return c.report, err
-}
-
-func (s *Service) learn(ctx context.Context, name, by string) (candidate, error) {
 	done, err := s.takeTurn(ctx)
 	if err != nil {
-		return candidate{}, err
+		return inspection.LearningReport{}, err
 	}
 	defer done()
 	r, err := s.newRound(ctx, name)
 	if err != nil {
-		return candidate{}, err
+		return inspection.LearningReport{}, err
 	}
 	c, err := s.try(ctx, r, taught.GradeOf(r.files[models.GraphFile]) == taught.Fine)
 	if err == nil && !c.report.Outcome.Proposed() && c.report.Added.Defective > 0 && c.report.Added.Good > 0 {
@@ -51,11 +46,11 @@ func (s *Service) learn(ctx context.Context, name, by string) (candidate, error)
 		err = s.propose(ctx, r, &c, by)
 	}
 	if err != nil {
-		return candidate{}, err
+		return inspection.LearningReport{}, err
 	}
 	s.deps.Log.InfoContext(ctx, "learning from decisions has ended", "model", name, "outcome", c.report.Outcome,
 		"base", c.report.Base, "version", c.report.Version, "by", by, "operators", c.report.Operators, "outliers", c.Outliers)
-	return c, nil
+	return c.report, nil
 }
 
 // round is what one call of Learn starts from.
@@ -102,7 +97,7 @@ func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candid
 		return c, nil
 	}
 	if r.retractOnly {
-		p.add = nil
+		p.kept, p.add = p.standing, nil
 	}
 	task := worker.TrainTask{BaseFiles: r.files, Base: r.base}
 	task.Base.Images = p.kept
@@ -112,6 +107,7 @@ func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candid
 	if c.Trained, err = s.deps.Worker.Train(ctx, task, s.image); err != nil {
 		return c, err
 	}
+	c.report.Outliers = c.Outliers
 	for _, f := range p.add {
 		if !c.learned(f) {
 			c.report.Unusable++

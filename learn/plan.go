@@ -17,7 +17,8 @@ const (
 
 // plan says what a candidate is trained on, and what it is compared on. No part is in both.
 type plan struct {
-	kept      []models.TrainingImage // of the base version
+	standing  []models.TrainingImage // of the base version, unless retracted
+	kept      []models.TrainingImage // of standing, unless evicted
 	add       []frame                // oldest first
 	heldOut   []frame
 	confirmed []frame // every usable defective frame
@@ -54,9 +55,10 @@ func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 			p.retracted++
 			continue
 		}
-		p.kept, learned[im.Result] = append(p.kept, im), true
+		p.standing, learned[im.Result] = append(p.standing, im), true
 	}
 	p.split(p.admit(frames, suspect, learned), base.Considered, learnDefects)
+	p.bound(frames, base.Considered)
 	return p
 }
 
@@ -121,23 +123,40 @@ func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefe
 			p.add = append(p.add, f)
 		}
 	}
-	p.bound()
 }
 
-// bound limits the work. One round replaces at most half of what was learned from decisions.
-func (p *plan) bound() {
+// bound limits the work. One round replaces at most half of what was learned from decisions. Training images and
+// additions compete by age: the decision on an evicted image still stands, and must not displace a newer one.
+func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 	p.heldOut = latest(p.heldOut, maxHeldOutGood, func(f frame) bool { return f.label == good })
-	p.add = latest(p.add, maxLearnedGood/2, func(f frame) bool { return f.label == good })
-	p.add = latest(p.add, maxLearnedBad/2, func(f frame) bool { return f.label == defective })
-	var added inspection.FrameCounts
-	for _, f := range p.add {
-		count(&added, f)
+	rank := map[inspection.ResultID]int{} // higher is newer; 0 for a frame that has left the database
+	for i, f := range frames {
+		rank[f.id] = i + 1
 	}
-	p.kept = latest(p.kept, maxLearnedGood-added.Good, func(im models.TrainingImage) bool {
-		return len(im.Operators) > 0 && len(im.Defects) == 0
-	})
-	p.kept = latest(p.kept, maxLearnedBad-added.Defective, func(im models.TrainingImage) bool {
-		return len(im.Operators) > 0 && len(im.Defects) > 0
+	var added, old [2][]inspection.ResultID // without and with defects
+	for _, f := range p.add {
+		if !slices.Contains(considered, f.id) { // a new decision counts, however old its frame is
+			rank[f.id] += len(frames)
+		}
+		kind := min(len(f.boxes), 1)
+		added[kind] = append(added[kind], f.id)
+	}
+	for _, im := range p.standing {
+		if kind := min(len(im.Defects), 1); len(im.Operators) > 0 {
+			old[kind] = append(old[kind], im.Result)
+		}
+	}
+	newest := func(ids []inspection.ResultID, n int) []inspection.ResultID {
+		slices.SortStableFunc(ids, func(a, b inspection.ResultID) int { return rank[a] - rank[b] })
+		return ids[max(len(ids)-n, 0):]
+	}
+	var stay []inspection.ResultID
+	for kind, limit := range []int{maxLearnedGood, maxLearnedBad} {
+		stay = append(stay, newest(slices.Concat(old[kind], newest(added[kind], limit/2)), limit)...)
+	}
+	p.add = slices.DeleteFunc(p.add, func(f frame) bool { return !slices.Contains(stay, f.id) })
+	p.kept = slices.DeleteFunc(slices.Clone(p.standing), func(im models.TrainingImage) bool {
+		return len(im.Operators) > 0 && !slices.Contains(stay, im.Result)
 	})
 }
 

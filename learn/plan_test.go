@@ -148,6 +148,26 @@ func TestTheTrainingSetIsBounded(t *testing.T) {
 	}
 }
 
+func TestEvictedImagesDoNotReturn(t *testing.T) {
+	const evicted, all = 150, 150 + maxLearnedGood
+	var base models.Training
+	frames := []frame{frameOf("late", "", inspection.FalseCall)} // the oldest frame, decided only now
+	for i := range all {
+		f := frameOf(fmt.Sprint(i), "", inspection.FalseCall)
+		if frames = append(frames, f); i < evicted {
+			base.Considered = append(base.Considered, f.id)
+		} else {
+			base.Images = append(base.Images, f.origin())
+		}
+	}
+	slices.Reverse(base.Images) // a manifest is not ordered by age
+	base.Considered = append(base.Considered, ",held")
+	p := newPlan(base, append(frames, frameOf(",held", "", inspection.FalseCall)), false)
+	if ids(p.add) != "late,held" || !reflect.DeepEqual(p.kept, base.Images[:maxLearnedGood-2]) {
+		t.Errorf("added %s and kept %d images, want late and held in place of the two oldest", ids(p.add), len(p.kept))
+	}
+}
+
 func TestOutcome(t *testing.T) {
 	// a and b are good, x and y defective, z defective and learned, 0 to 9 passed.
 	bad := []frame{{id: "x", label: defective}, {id: "y", label: defective}, {id: "z", label: defective}}
@@ -190,7 +210,9 @@ func TestOutcome(t *testing.T) {
 func TestALearnedOutlierNeedsAnEngineer(t *testing.T) {
 	r := inspection.LearningReport{Outcome: inspection.OutcomeBetter, Passed: autoPassed}
 	r.Candidate.Found = autoDefects
-	if without, with := holdBack(r, nil), holdBack(r, []inspection.ResultID{"belt"}); without != "" || with == "" {
+	without := holdBack(r)
+	r.Outliers = []inspection.ResultID{"belt"}
+	if with := holdBack(r); without != "" || with == "" {
 		t.Errorf("got %q without an outlier and %q with one, want only the latter held back", without, with)
 	}
 }

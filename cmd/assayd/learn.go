@@ -22,7 +22,7 @@ import (
 )
 
 func learnCommand(load func() (node.Config, error)) *cobra.Command {
-	var activate bool
+	var activate, acceptOutliers bool
 	cmd := &cobra.Command{
 		Use:   "learn NAME",
 		Short: "Make the next version of a taught model from operator decisions",
@@ -42,10 +42,11 @@ func learnCommand(load func() (node.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return runLearn(cmd.Context(), cmd.OutOrStdout(), cfg, args[0], activate)
+			return runLearn(cmd.Context(), cmd.OutOrStdout(), cfg, args[0], activate, acceptOutliers)
 		},
 	}
 	cmd.Flags().BoolVar(&activate, "activate", false, "activate the new version if it is proposed")
+	cmd.Flags().BoolVar(&acceptOutliers, "accept-outliers", false, "with --activate: also if it learned outliers as good")
 	return cmd
 }
 
@@ -57,7 +58,7 @@ func workerCommand() *cobra.Command {
 	}
 }
 
-func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, activate bool) error {
+func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, activate, acceptOutliers bool) error {
 	address, socket := cfg.Listen.GRPC, filepath.Join(cfg.Node.DataDir, "control.sock")
 	if _, err := os.Stat(socket); err == nil {
 		address = "unix:" + socket
@@ -84,6 +85,9 @@ func runLearn(ctx context.Context, out io.Writer, cfg node.Config, name string, 
 		fmt.Fprintf(out, "Version %s stays active.\n", r.GetBase())
 	case !activate:
 		fmt.Fprintln(out, "Activate it under Products on the node's page, or run this again with --activate.")
+	case len(r.GetOutliers()) > 0 && !acceptOutliers:
+		return fmt.Errorf("version %s learned outliers and was not activated: check them under Products on the node's page, "+
+			"then activate it there or add --accept-outliers", r.GetVersion())
 	default:
 		req := &assayv1.ActivateProposalRequest{Name: name, Version: r.GetVersion(), By: by}
 		if _, err := client.ActivateProposal(ctx, req); err != nil {
@@ -115,6 +119,11 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 	case inspection.OutcomeLosesDefects:
 		fmt.Fprintf(out, "Not proposed: these confirmed defects would pass. Was a part like them marked as good?\n  %s\n",
 			strings.Join(r.GetLost(), "\n  "))
+	}
+	if len(r.GetOutliers()) > 0 {
+		fmt.Fprintf(out, "Warning: these results are unlike most training images, and frames like them would pass.\n"+
+			"If one shows an empty fixture or a bad part, withdraw its decision and learn again:\n  %s\n",
+			strings.Join(r.GetOutliers(), "\n  "))
 	}
 	if outcome.Proposed() && r.GetCandidate().GetFound() == 0 {
 		fmt.Fprintln(out, "Warning: no confirmed defect was found, so nothing shows that it finds defects. Try a known bad part.")

@@ -1,8 +1,7 @@
 // A product is taught in the browser and learns from a false call. REVIEW_SCREENSHOTS=DIR saves the views.
 import { AxeBuilder } from '@axe-core/playwright'
-import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
@@ -11,9 +10,10 @@ import { productTexts } from '../src/products/text.ts'
 import { texts } from '../src/text.ts'
 import type { ListResults } from '../src/wire.ts'
 import { patience, press, settle, startBrowser } from './demo.ts'
+import { drop, startNode, submit, type TeachingNode } from './teaching.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-teach-')), p = productTexts.en, slow = { timeout: patience }
-let node: ChildProcess, browser: Browser, page: Page, address: string
+let node: TeachingNode, browser: Browser, page: Page, address: string
 
 const covers = (kind: string) => readdirSync(join(dir, 'covers', kind)).map(f => join(dir, 'covers', kind, f))
 const results = async (query: string) => (await (await fetch(`${address}v1/results?${query}`)).json() as ListResults).results
@@ -45,17 +45,8 @@ async function audit(view: string): Promise<void> {
 
 beforeAll(async () => {
   execFileSync('../bin/assay', ['render', '--covers', join(dir, 'covers')])
-  mkdirSync(join(dir, 'recipes'))
-  node = spawn('../bin/assayd', ['listen.grpc=127.0.0.1:0', 'listen.http=127.0.0.1:0', 'inference.measure=0s', 'images.min_free=0',
-    `node.data_dir=${dir}/data`, `recipes.dir=${dir}/recipes`, 'recipes.scan_every=100ms'].flatMap(s => ['--set', s]), { stdio: ['ignore', 'ignore', 'pipe'] })
-  let log = ''
-  address = await new Promise<string>((found, failed) => {
-    node.stderr!.on('data', (more: Buffer) => {
-      const http = /msg="node is up".* http=(\S+)/.exec(log += more.toString())
-      if (http) found(`http://${http[1]}/`)
-    })
-    node.on('exit', code => failed(new Error(`the node ended with ${code}:\n${log}`)))
-  })
+  node = await startNode(dir)
+  address = `http://${node.http}/`
   browser = await startBrowser()
   const context = await browser.newContext({ viewport: { width: 1440, height: 900 } })
   context.setDefaultTimeout(patience)
@@ -65,17 +56,9 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close()
-  if (node?.kill('SIGTERM')) await once(node, 'exit')
+  await node?.stop()
   rmSync(dir, { recursive: true, force: true })
 }, patience)
-
-/** Presses a button, and fails at once if the node refuses its request. */
-async function submit(name: string): Promise<string> {
-  const [response] = await Promise.all([page.waitForResponse(r => r.request().method() === 'POST' && r.url().includes('/products')), button(name).click()])
-  const body = await response.text()
-  expect(response.ok(), body).toBe(true)
-  return body
-}
 
 test('a product is taught from dropped images, a false call is learned, and the next such part passes', slow, async () => {
   expect(await inspect('covers', ...covers('empty'))).toEqual(['UNDETERMINED'])
@@ -84,22 +67,16 @@ test('a product is taught from dropped images, a false call is learned, and the 
   await page.getByRole('link', { name: p.products }).click()
   await page.getByLabel(p.name).fill('Pump cover')
   await page.getByLabel(p.station).selectOption('L1 / covers / top')
-  const dataTransfer = await page.evaluateHandle(files => {
-    const dropped = new DataTransfer()
-    for (const [name, data] of files) dropped.items.add(new File([Uint8Array.from(atob(data), c => c.charCodeAt(0))], name, { type: 'image/jpeg' }))
-    return dropped
-  }, [...covers('good'), ...covers('empty')].map(f => [basename(f), readFileSync(f, 'base64')]))
-  await page.dispatchEvent('.drop', 'drop', { dataTransfer })
-  await page.getByText(p.chosen(21, 21)).waitFor()
+  await drop(page, [...covers('good'), ...covers('empty')])
   const canvas = page.locator('.regions svg'), { width } = (await canvas.boundingBox())!
   await canvas.dragTo(canvas, { sourcePosition: { x: width * 0.25, y: width * 0.15 }, targetPosition: { x: 4, y: 4 } })
 
-  await submit(p.check)
+  await submit(page, p.check)
   await button(p.createAnyway).waitFor()
   expect(await page.locator('.warned').allTextContents()).toEqual([expect.stringMatching(/cover-400.jpg.*empty fixture/)])
   expect(readdirSync(join(dir, 'recipes'))).toEqual([])
   await audit('new-product')
-  await submit(p.createAnyway)
+  await submit(page, p.createAnyway)
   await page.getByText(p.unlike).waitFor()
   expect(readFileSync(join(dir, 'recipes/pump-cover.yaml'), 'utf8')).toMatch(/kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/)
 
@@ -122,13 +99,14 @@ test('a product is taught from dropped images, a false call is learned, and the 
   }
 
   await page.getByRole('link', { name: p.products }).click()
-  expect(await submit(p.learn)).toContain('"better"')
+  expect(await submit(page, p.learn)).toContain('"better"')
   await page.getByText(p.outcome.better).waitFor()
+  expect(await page.getByAltText(p.outlier).count()).toBeGreaterThan(0) // the stamp is new to the model
   expect(await page.getByRole('row', { name: p.found }).getByRole('cell').allTextContents()).toEqual(['2 of 2', '2 of 2'])
   expect(await inspect('covers', stamped[4])).toEqual(['REVIEW']) // a proposal does not judge
   await page.locator('.verdicts li:has(img)', { hasText: 'cover-204' }).waitFor()
   await audit('proposal')
-  await submit(p.activate('2'))
+  await submit(page, p.activate('2'))
   await page.getByText(p.activated('2')).waitFor()
   expect(await inspect('covers', stamped[5], ...defective.slice(2))).toEqual(['PASS', 'REVIEW', 'REVIEW'])
   expect(readFileSync(join(dir, 'data/models/pump-cover/2/model.yaml'), 'utf8')).toContain('operators: [Li Na]')
@@ -145,7 +123,7 @@ test('a product is taught from the next 20 frames of a camera', slow, async () =
   await button(p.capture(20)).waitFor()
   await page.getByRole('group', { name: 'cover-003' }).getByRole('button', { name: p.leaveOut }).click()
   await page.getByText(p.chosen(19, 20)).waitFor()
-  await submit(p.check)
-  await submit(p.create)
+  await submit(page, p.check)
+  await submit(page, p.create)
   expect(readdirSync(join(dir, 'data/models/lid/1/good'))).toHaveLength(19)
 })

@@ -75,7 +75,8 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 	a.UseLocalNode(node.GRPC)
 	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
 	if err := a.improveCovers(ctx, d.dir, func() error {
-		return assayd("learn cover --activate", "--set", "node.data_dir="+filepath.Join(d.dir, "data"), "--set", "listen.grpc="+node.GRPC)
+		return assayd("learn cover --activate --accept-outliers", // the stamp is new to the model
+			"--set", "node.data_dir="+filepath.Join(d.dir, "data"), "--set", "listen.grpc="+node.GRPC)
 	}); err != nil {
 		return err
 	}

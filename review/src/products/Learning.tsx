@@ -45,7 +45,12 @@ function Comparison({ r }: { r: LearningReport }) {
           <td className={gain > 0 ? 'better' : gain < 0 ? 'worse' : ''}>{show(r.candidate[key])}</td></tr>
       })}</tbody>
     </table>
-    {r.lost.length > 0 && <ul className="tiles">{r.lost.slice(0, 8).map(id => <li key={id}><img src={viewURL(id, 320)} alt={p.lost} title={id} /></li>)}</ul>}
+    {r.lost.length > 0 && <Frames ids={r.lost.slice(0, 8)} alt={p.lost} />}
+    {r.outliers.length > 0 && <><p className="hint">{p.outliers(r.outliers.length)}</p><Frames ids={r.outliers} alt={p.outlier} /></>}
     <p className="dim">{p.added(r.added.good, r.added.defective, r.operators.join(', '))}</p>
   </>
+}
+
+function Frames({ ids, alt }: { ids: string[]; alt: string }) {
+  return <ul className="tiles">{ids.map(id => <li key={id}><img src={viewURL(id, 320)} alt={alt} title={id} loading="lazy" /></li>)}</ul>
 }

@@ -40,6 +40,8 @@ const en = {
   added: (good: number, bad: number, who: string) => `Learned: ${good} good, ${bad} defective.${who && ` Decided by ${who}.`}`,
   unused: (disputed: number, unusable: number, retracted: number) => `Not used: ${disputed} disputed, ${unusable} without a usable image, ${retracted} retracted.`,
   noDefects: 'No confirmed defect was found, so nothing shows that this version finds defects. Try a known bad part first.',
+  outliers: (n: number) => `Outliers learned as good: ${n}. Frames like these would pass. If one shows an empty fixture or a bad part, withdraw its decision and learn again.`,
+  outlier: 'An outlier that was learned as good',
   lost: 'A confirmed defect that would pass', activate: (v: string) => `Activate version ${v}`, activated: (v: string) => `Version ${v} is active.`,
 }
 
@@ -84,6 +86,8 @@ const zh: typeof en = {
   added: (good, bad, who) => `已学习：良品 ${good}，不良 ${bad}。${who && `复判人：${who}。`}`,
   unused: (disputed, unusable, retracted) => `未使用：有争议 ${disputed}，无可用图像 ${unusable}，已撤回 ${retracted}。`,
   noDefects: '没有检出任何已确认的缺陷，无法证明此版本能检出缺陷。请先用已知不良品验证。',
+  outliers: n => `有 ${n} 张离群图像被当作良品学习，类似的图像将被判为合格。如其中有空治具或不良品，请撤回相应判定后重新学习。`,
+  outlier: '被当作良品学习的离群图像',
   lost: '会漏检的已确认缺陷', activate: v => `启用版本 ${v}`, activated: v => `版本 ${v} 已启用。`,
 }
 

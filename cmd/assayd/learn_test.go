@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// outlierNode proposes a version that learned an outlier.
+type outlierNode struct {
+	assayv1.UnimplementedNodeServiceServer
+	assayv1.UnimplementedProductServiceServer
+	activated atomic.Bool
+}
+
+func (*outlierNode) GetStatus(context.Context, *assayv1.GetStatusRequest) (*assayv1.GetStatusResponse, error) {
+	return &assayv1.GetStatusResponse{}, nil
+}
+
+func (*outlierNode) Learn(context.Context, *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
+	return &assayv1.LearnResponse{Report: &assayv1.LearningReport{Outcome: "better", Version: "2", Outliers: []string{"belt-7"}}}, nil
+}
+
+func (n *outlierNode) ActivateProposal(context.Context, *assayv1.ActivateProposalRequest) (*assayv1.ActivateProposalResponse, error) {
+	n.activated.Store(true)
+	return &assayv1.ActivateProposalResponse{}, nil
+}
+
+func TestLearnActivatesOutliersOnlyIfAccepted(t *testing.T) {
+	lis, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, n := grpc.NewServer(), &outlierNode{}
+	assayv1.RegisterNodeServiceServer(server, n)
+	assayv1.RegisterProductServiceServer(server, n)
+	go func() { _ = server.Serve(lis) }()
+	defer server.Stop()
+	args := []string{"learn", "cover", "--activate", "--set", "node.data_dir=" + t.TempDir(), "--set", "listen.grpc=" + lis.Addr().String()}
+	if out, err := runCommand(t, args...); err == nil || n.activated.Load() || !strings.Contains(out, "belt-7") {
+		t.Errorf("got %q, %v; want the outlier named and nothing activated", out, err)
+	}
+	if _, err := runCommand(t, append(args, "--accept-outliers")...); err != nil || !n.activated.Load() {
+		t.Errorf("with --accept-outliers: %v, want an activation", err)
+	}
+}
