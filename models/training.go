@@ -38,6 +38,8 @@ type TrainingImage struct {
 	// Part holds hashes of serial, run and image bytes. Frames that share one are never held out against this version.
 	Part    []string  `yaml:"part,omitempty,flow"`
 	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; left out: the part is good
+	// Added marks a good image that the first version did not have. It cannot raise the threshold.
+	Added bool `yaml:"added,omitempty"`
 }
 
 // Corners is a box in a manifest: x1, y1, x2, y2.

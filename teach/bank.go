@@ -36,8 +36,8 @@ func (f features) gather(indices []int) []float32 {
 // sample picks at most size patches at random, equally many of each image and at least one.
 func (f features) sample(images []int, size int) (indices []int) {
 	each := min(f.patches, max(size/len(images), 1))
-	for _, i := range images {
-		for _, p := range rand.New(rand.NewPCG(1, uint64(i))).Perm(f.patches)[:each] { //nolint:gosec // a sample, no secret
+	for k, i := range images { // seeded by k, so that leaving out an image changes nothing for the next version
+		for _, p := range rand.New(rand.NewPCG(1, uint64(k))).Perm(f.patches)[:each] { //nolint:gosec // a sample, no secret
 			indices = append(indices, i*f.patches+p)
 		}
 	}
@@ -70,13 +70,24 @@ func (f features) coreset(ctx context.Context, images []int, size, random int) (
 	if len(images)*f.patches <= size {
 		random = size
 	}
-	err := b.add(ctx, f.sample(images, random))
-	candidates, step := f.sample(images, math.MaxInt), (size-random)/coresetRounds
-	for round := 0; round < coresetRounds && step > 0 && err == nil; round++ {
+	if err := b.add(ctx, f.sample(images, random)); err != nil {
+		return nil, err
+	}
+	return b, b.grow(ctx, images, size-random)
+}
+
+// grow adds up to count patches of these images: those that the bank covers worst.
+func (b *bank) grow(ctx context.Context, images []int, count int) (err error) {
+	step := count / coresetRounds
+	if step == 0 {
+		return nil
+	}
+	candidates := b.sample(images, math.MaxInt)
+	for round := 0; round < coresetRounds && err == nil; round++ {
 		slices.SortFunc(candidates, func(i, j int) int { return cmp.Or(cmp.Compare(b.gap[j], b.gap[i]), i-j) })
 		err = b.add(ctx, candidates[:step])
 	}
-	return b, err
+	return err
 }
 
 func (b *bank) add(ctx context.Context, indices []int) error {

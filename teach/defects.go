@@ -21,6 +21,7 @@ type LearnedDefect struct {
 	Name  string
 	Seen  *image.NRGBA
 	Boxes []inspection.Box // px of Seen
+	Score float64          // below 0.5 the model passes this image, although it learned from it
 }
 
 // loadDefects puts each image into m.Defects or m.Skipped.

@@ -60,6 +60,12 @@ type trainingSet struct {
 	images  []*image.NRGBA
 	colours [][3]float64 // means of red, green and blue
 	before  []bool       // which are of the version before
+	added   []bool       // see GoodImage.Added
+}
+
+// wasAdded reports whether an image came after the first version.
+func (s trainingSet) wasAdded(i int) bool {
+	return s.added[i] || !s.before[i] && slices.Contains(s.before, true)
 }
 
 // loadImages brings each image to the size of the input, and notes those that show nothing new.
@@ -84,6 +90,7 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 			continue
 		}
 		set.before = append(set.before, p.Before)
+		set.added = append(set.added, p.Added)
 		set.colours = append(set.colours, im.colour)
 		set.names = append(set.names, p.Name)
 		set.images = append(set.images, im.seen)

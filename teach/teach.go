@@ -33,6 +33,7 @@ type GoodImage struct {
 	Image inspection.Image
 	// Before: the version before learned from it. It has the size of that version's input, which stays.
 	Before bool
+	Added  bool // with Before: its ScoredImage.Added in that version
 }
 
 // Request says what to learn. The next version of a model is trained anew, from the images that the last one kept and
@@ -47,7 +48,7 @@ type Request struct {
 	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
 	Ignore []inspection.Box
 	Frame  inspection.Size
-	// Side is that of a square with the area of the model's input, px. 0: taught.DefaultSide. GoodImage.Before
+	// Side is that of a square with the area of the model's input, px. 0: the grade's default. GoodImage.Before
 	// overrides it.
 	Side int
 	// RandomBank replaces the coreset by so many random patches. It is the baseline of evaluations. 0: the coreset.
@@ -95,6 +96,7 @@ type ScoredImage struct {
 	Odd bool
 	// Suspect: it is unlike most others, and is remembered only because a person added it to a version.
 	Suspect bool
+	Added   bool         // it came after the first version
 	Seen    *image.NRGBA // at the size of the input
 	heat    []float64    // score of each patch, row by row
 }
@@ -113,6 +115,7 @@ func (p ScoredImage) HeatAt(x, y int) float64 {
 // Train makes a model from at least 3 good images of one product and view. Each is scored against the others, and the
 // threshold is set so that nine of ten would pass. Images that are far from most others are left out, unless some are
 // of the version before: then a person chose the new ones. Train runs on the calling goroutine and is deterministic.
+// Added images extend the first version's memory banks, and never raise its threshold.
 // Errors wrap inspection.ErrInvalid or ErrUnavailable, or are the context's.
 func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
 	dino, err := req.validate()
@@ -120,7 +123,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return nil, err
 	}
 	m := &Model{Grade: cmp.Or(req.Grade, taught.Standard)}
-	if m.Size, m.Frames, err = chooseInputSize(ctx, req.Good, cmp.Or(req.Side, taught.DefaultSide)); err != nil {
+	if m.Size, m.Frames, err = chooseInputSize(ctx, req.Good, cmp.Or(req.Side, m.Grade.DefaultSide())); err != nil {
 		return nil, err
 	}
 	set, err := m.load(ctx, req)
@@ -176,9 +179,13 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		}
 		if !p.Odd {
 			p.Suspect = outliers[i] && !t.set.before[i]
+			p.Added = t.set.wasAdded(i)
 			lighting.Include(t.set.colours[i])
 		}
 		m.Pictures = append(m.Pictures, p)
+	}
+	for k, distances := range maps[len(t.set.images):] {
+		m.Defects[k].Score = taught.ScoreOf(taught.Distance(distances), m.Threshold)
 	}
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
 	m.Manifest = taught.WithLighting(t.extractor.Manifest(len(good), len(m.Defects)), lighting.Brightness, lighting.RedToBlue)

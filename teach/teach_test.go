@@ -59,7 +59,7 @@ func readable(pictures []GoodImage) iter.Seq2[GoodImage, error] {
 
 func train(t *testing.T, pictures []GoodImage) *Model {
 	t.Helper()
-	m, err := Train(t.Context(), Config{}, Request{Good: readable(pictures)}, slog.New(slog.DiscardHandler))
+	m, err := Train(t.Context(), Config{}, Request{Good: readable(pictures), Side: 256}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,12 +12,14 @@ import (
 )
 
 const (
-	// bankImages is the size of a memory bank in images' worth of patches: 2,048 patches at the default input size.
+	// bankImages is the size of a memory bank in images' worth of patches. Added images can double it.
 	bankImages = 8
 	// screeningPatches is the size of the random bank against which outliers are found.
 	screeningPatches = 10_000
 	// outlierScore is the score from which an image is no good one: its distance is twice the threshold.
 	outlierScore = 2. / 3
+	// defectMargin keeps a known defect above the threshold on a CPU that rounds differently.
+	defectMargin = 0.99
 )
 
 // trainer fits a model. Its images are numbered: the good ones first, then those with defects.
@@ -94,29 +96,55 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps []
 	if t.randomBank > 0 {
 		size, random = t.randomBank, t.randomBank
 	}
+	first, added := t.firstAndAdded(good)
 	byImage := func(all []float64) [][]float64 { return slices.Collect(slices.Chunk(all, patches)) }
 	total := make([]float64, len(t.backbones[0].images)*patches)
+	original := slices.Clone(total) // without the added images in the banks
 	maps = byImage(total)
 	for _, f := range t.backbones {
-		b, err := f.coreset(ctx, good, size, random)
+		b, err := f.coreset(ctx, first, size, random)
 		if err != nil {
 			return s, nil, err
 		}
-		weight := taught.BankWeight(imageDistances(pick(byImage(b.heldOut), good))) / float64(len(t.backbones))
-		for i, d := range b.heldOut {
-			total[i] += weight * d
+		weight := taught.BankWeight(imageDistances(pick(byImage(b.heldOut), first))) / float64(len(t.backbones))
+		accumulate(original, weight, b.heldOut)
+		if err := b.grow(ctx, added, min(len(added), bankImages)*patches); err != nil {
+			return s, nil, err
 		}
+		accumulate(total, weight, b.heldOut)
 		s.Banks = append(s.Banks, taught.Bank{Patches: f.gather(b.members), Weight: weight})
 	}
 	if len(t.defects) > 0 {
 		f := t.backbones[len(t.backbones)-1]
 		s.Head = t.fitHead(f, good, maps)
 		for i := range total {
-			total[i] += s.Head.Term(f.patch(i))
+			term := s.Head.Term(f.patch(i))
+			total[i], original[i] = total[i]+term, original[i]+term
 		}
 	}
-	s.Threshold = taught.Threshold(imageDistances(pick(maps, good)))
+	s.Threshold = t.threshold(first, good, imageDistances(byImage(original)), imageDistances(maps))
 	return s, maps, nil
+}
+
+// firstAndAdded splits good images into those of the first version and the rest. The baseline makes no such difference.
+func (t *trainer) firstAndAdded(good []int) (first, added []int) {
+	for _, i := range good {
+		if t.set.wasAdded(i) {
+			added = append(added, i)
+		} else {
+			first = append(first, i)
+		}
+	}
+	if len(first) < minImages || t.randomBank > 0 {
+		return good, nil
+	}
+	return first, added
+}
+
+func accumulate(sum []float64, weight float64, values []float64) {
+	for i, v := range values {
+		sum[i] += weight * v
+	}
 }
 
 // fitHead gives the head the same spread on good images as the banks have.
@@ -157,4 +185,21 @@ func pick[T any](all []T, indices []int) (out []T) {
 		out = append(out, all[i])
 	}
 	return out
+}
+
+// threshold takes the distances of all images, without the added images in the banks and with them.
+//
+// Added images are mostly false calls: they were chosen for scoring high, and a percentile that counts them would rise
+// and hide defects. So they may only lower the first images' threshold. It is lowered further for a known defect that
+// they would hide, unless half of the first images would be called then.
+func (t *trainer) threshold(first, good []int, original, now []float64) float64 {
+	before := taught.Threshold(pick(original, first))
+	limit := min(before, taught.Threshold(pick(now, good)))
+	floor := slices.Sorted(slices.Values(pick(now, first)))[len(first)/2]
+	for i := len(t.set.images); i < len(now); i++ {
+		if bound := defectMargin * now[i]; original[i] >= before && now[i] < original[i] && bound > floor {
+			limit = min(limit, bound)
+		}
+	}
+	return limit
 }

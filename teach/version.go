@@ -22,21 +22,21 @@ func (m *Model) Version(ctx context.Context, cfg Config, t models.Training, orig
 	files := map[string][]byte{models.GraphFile: m.Graph}
 	var err error
 	t.Images = nil
-	keep := func(file, name string, im image.Image, boxes []inspection.Box) {
+	keep := func(file, name string, im image.Image, boxes []inspection.Box, added bool) {
 		var data bytes.Buffer
 		quick := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
 		err = errors.Join(err, quick.Encode(&data, im))
 		entry := origins[name]
-		entry.File, entry.Defects = file, models.CornersOf(boxes)
+		entry.File, entry.Defects, entry.Added = file, models.CornersOf(boxes), added
 		files[file], t.Images = data.Bytes(), append(t.Images, entry)
 	}
 	for i, p := range m.Pictures {
 		if !p.Odd {
-			keep(fmt.Sprintf("good/%04d.png", i+1), p.Name, p.Seen, nil)
+			keep(fmt.Sprintf("good/%04d.png", i+1), p.Name, p.Seen, nil, p.Added)
 		}
 	}
 	for i, d := range m.Defects {
-		keep(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Seen, d.Boxes)
+		keep(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Seen, d.Boxes, false)
 	}
 	if err != nil {
 		return nil, t, err
@@ -73,7 +73,7 @@ func Kept(images []models.TrainingImage, files map[string][]byte) (good []GoodIm
 		origins[t.File] = t
 		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[t.File])}
 		if len(t.Defects) == 0 {
-			good = append(good, GoodImage{Name: t.File, Image: im, Before: true})
+			good = append(good, GoodImage{Name: t.File, Image: im, Before: true, Added: t.Added})
 		} else {
 			defects = append(defects, DefectImage{Name: t.File, Image: im, Boxes: models.Boxes(t.Defects)})
 		}

@@ -80,8 +80,8 @@ func teachCommand(load func() (node.Config, error)) *cobra.Command {
 	f.StringVar(&t.recipes, "recipes", "my-recipes", "folder for the recipe, made when missing; a recipe that is there stays")
 	f.StringVar(&t.grade, "grade", "", "standard, or fine, which is slower and needs the file of 'make fine' (default: standard; --add keeps the grade)")
 	f.StringVar(&t.defects, "defects", "", "COCO file with boxes around real defects to learn from; needs grade fine")
-	f.IntVar(&t.size, "size", 0, fmt.Sprintf("side of the model's input in px, %d to %d; larger finds smaller defects and is slower (default %d)",
-		taught.MinSide, taught.MaxSide, taught.DefaultSide))
+	f.IntVar(&t.size, "size", 0, fmt.Sprintf("side of the model's input in px, %d to %d; larger finds smaller defects and is slower (default %d, grade fine %d)",
+		taught.MinSide, taught.MaxSide, taught.Standard.DefaultSide(), taught.Fine.DefaultSide()))
 	f.IntVar(&t.randomBank, "random-bank", 0, "random patches in place of the coreset: the baseline of 'make eval-taught'")
 	f.Lookup("random-bank").Hidden = true
 	return cmd
@@ -127,6 +127,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg node.Config, pat
 		return err
 	}
 	warnOfLesson(out, lesson)
+	t.warnOfMisses(out, lesson)
 	t.next(out, version)
 	return nil
 }
@@ -152,6 +153,24 @@ func warnOfLesson(out io.Writer, l *teach.Model) {
 	}
 	if learned < fewPictures {
 		fmt.Fprintf(out, "\nWarning: with %d good images, fewer than %d, many good parts may be called: add more with --add.\n", learned, fewPictures)
+	}
+}
+
+// warnOfMisses names the known defects that pass, and says what --add cannot check.
+func (t teachFlags) warnOfMisses(out io.Writer, l *teach.Model) {
+	var missed string
+	for _, d := range l.Defects {
+		if d.Score < 0.5 {
+			missed += fmt.Sprintf("  %.2f  %s\n", d.Score, d.Name)
+		}
+	}
+	if missed != "" {
+		fmt.Fprintf(out, "\nWarning: these known defects score below 0.5 and will PASS:\n%s"+
+			"Check that no good image shows such a defect. Otherwise lower review_at, or teach again with a larger --size.\n", missed)
+	}
+	if t.add {
+		fmt.Fprintln(out, "\nDefects that resemble an added image now score lower. Try known bad parts before you activate this version:\n"+
+			"only 'assayd learn' compares versions on confirmed defects.")
 	}
 }
 

@@ -55,7 +55,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		}
 		return out
 	}
-	out := teach(covers(t, 0, 3))
+	out := teach("--size=128", covers(t, 0, 3))
 	for _, want := range []string{"3 good images", "fewer than 20", "assay stream --recipe cover", "models.dir=" + models} {
 		if !strings.Contains(out, want) {
 			t.Errorf("teach says %q, want it to say %q", out, want)
@@ -97,7 +97,7 @@ func TestTeachLeavesAnOddPictureOut(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(good, "stripes.png"), data.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := runCommand(t, "teach", "--name", "cover", "--models", t.TempDir(), "--recipes", t.TempDir(), good)
+	out, err := runCommand(t, "teach", "--name", "cover", "--models", t.TempDir(), "--recipes", t.TempDir(), "--size=256", good)
 	if err != nil {
 		t.Fatal(err)
 	}

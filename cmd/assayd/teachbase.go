@@ -44,9 +44,17 @@ func readBase(good string) (b baseVersion, _ error) {
 	return b, nil
 }
 
-// extend adds the version's defects and regions to a request.
+// extend adds the version's defects and regions to a request, and marks the images that were added to it.
 func (b baseVersion) extend(req teach.Request) teach.Request {
 	req.Defects = append(req.Defects, b.defects...)
 	req.Ignore, req.Frame = models.Boxes(b.training.Ignore), b.training.Frame()
+	good := req.Good
+	req.Good = func(yield func(teach.GoodImage, error) bool) {
+		for im, err := range good {
+			if im.Added = b.origins[im.Name].Added; !yield(im, err) {
+				return
+			}
+		}
+	}
 	return req
 }

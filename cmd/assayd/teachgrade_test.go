@@ -42,3 +42,22 @@ func TestTeachGrades(t *testing.T) {
 	step("2", "3 good images, grade fine", "--add", "--grade", "fine", "--set", "models.dir="+modelsDir)
 	step("3", "3 good images and 1 with defects, grade fine", "--add", "--defects", coco) // the backbone of version 2
 }
+
+func TestTeachRemembersWhichImagesWereAdded(t *testing.T) {
+	home := t.TempDir()
+	teachIn(t, home, "--size=128", covers(t, 0, 3))
+	teachIn(t, home, "--add", covers(t, 3, 1))
+	out := teachIn(t, home, "--add", covers(t, 4, 1))
+	manifest, _ := os.ReadFile(filepath.Join(home, "cover", "3", "model.yaml"))
+	if strings.Count(string(manifest), "added: true") != 2 || !strings.Contains(out, "Try known bad parts") {
+		t.Errorf("want two added images and a warning, got:\n%s\n%s", manifest, out)
+	}
+}
+
+func TestTeachNamesKnownDefectsThatPass(t *testing.T) {
+	var out strings.Builder
+	teachFlags{}.warnOfMisses(&out, &teach.Model{Defects: []teach.LearnedDefect{{Name: "faint", Score: 0.49}, {Name: "deep", Score: 0.5}}})
+	if !strings.Contains(out.String(), "faint") || strings.Contains(out.String(), "deep") {
+		t.Errorf("got %q, want only the faint defect", out.String())
+	}
+}

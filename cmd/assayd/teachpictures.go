@@ -14,7 +14,7 @@ import (
 )
 
 // mostPictures is how many good images a lesson takes. More would fill the memory and take minutes, for the model
-// remembers about 2,000 patches however many there are.
+// remembers a few thousand patches however many there are.
 const mostPictures = 1000
 
 // goodPictures are the images that the command names, those of the version before first.

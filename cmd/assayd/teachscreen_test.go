@@ -46,7 +46,7 @@ func teachIn(t *testing.T, home string, args ...string) string {
 
 func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
 	home, empty := t.TempDir(), shots(t, 3, parts.Good, 40)
-	out := teachIn(t, home, covers(t, 0, 10), empty, shots(t, 2, parts.MissingBolt, parts.Side))
+	out := teachIn(t, home, "--size=256", covers(t, 0, 10), empty, shots(t, 2, parts.MissingBolt, parts.Side))
 	_, named, _ := strings.Cut(out, "were left out:")
 	named, _, _ = strings.Cut(named, "If the parts are good")
 	if strings.Count(named, "shot-") != 5 || !strings.Contains(out, "with 10 good images") ||
@@ -59,7 +59,7 @@ func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
 }
 
 func TestTeachWarnsOfOnePartShownAgainAndAgain(t *testing.T) {
-	out := teachIn(t, t.TempDir(), shots(t, 6, parts.Good, parts.Side))
+	out := teachIn(t, t.TempDir(), "--size=256", shots(t, 6, parts.Good, parts.Side))
 	if !strings.Contains(out, "the same part again and again (6 of 6)") {
 		t.Errorf("teach says %q, want a warning", out)
 	}

@@ -8,10 +8,18 @@ import (
 
 // Sides of a square input, px.
 const (
-	DefaultSide = 256
-	MinSide     = 128
-	MaxSide     = 640
+	MinSide = 128
+	MaxSide = 640
 )
+
+// DefaultSide returns the side of a grade's input, px. The small backbone alone loses accuracy below 384, and DINOv2
+// would take too long at that size.
+func (g Grade) DefaultSide() int {
+	if g == Fine {
+		return 256
+	}
+	return 384
+}
 
 // Size is a graph's input, px. Both sides are multiples of Stride.
 type Size struct{ Width, Height int }

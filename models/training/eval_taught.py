@@ -18,7 +18,8 @@ import numpy as np
 from taught_node import ASSAYD, ROOT, node, teach
 
 GOOD, DEFECTS = 20, 10
-GRADES = {"baseline": ["--size=384", "--random-bank=10000"], "standard": [], "fine": ["--grade=fine"]}
+GRADES = {"baseline": ["--size=384", "--random-bank=10000"], "standard": [], "standard-256": ["--size=256"],
+          "fine": ["--grade=fine"]}
 PRODUCTS = ["toys", "solar", "tiles"]
 BOARD_SIDE = 640  # px
 
