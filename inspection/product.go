@@ -70,6 +70,7 @@ type VersionScore struct {
 type NewProduct struct {
 	Name           string
 	Grade          string // standard or fine; empty: standard
+	Size           int    // side of the model's input, px; 0: the grade's default
 	Files          []ImageFile
 	Results        []ResultID // recorded frames, taken after Files
 	Ignore         []Box      // px of the frame

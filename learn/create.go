@@ -111,7 +111,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 	if err != nil {
 		return none, err
 	}
-	task := worker.TrainTask{Backbone: backbone, ScreenOnly: req.DryRun}
+	task := worker.TrainTask{Backbone: backbone, Side: req.Size, ScreenOnly: req.DryRun}
 	task.Base.Ignore = models.CornersOf(req.Ignore)
 	files := map[string]inspection.ImageFile{}
 	for _, f := range req.Files {

@@ -80,7 +80,7 @@ func goodCovers(n int) (files [][]byte) {
 func (l line) create(files [][]byte, fields ...string) (*assayv1.CreateProductResponse, error) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
-	for _, field := range append([]string{"name=cover", "by=eve"}, fields...) {
+	for _, field := range append([]string{"name=cover", "by=eve", "size=256"}, fields...) {
 		key, value, _ := strings.Cut(field, "=")
 		check(form.WriteField(key, value))
 	}

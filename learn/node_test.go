@@ -101,7 +101,7 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 	}
 	for field, want := range map[string]string{
 		"name=pcb-pair": "another name", "name=../x": "a-z", "dryrun=true": "dry_run", "ignore=5,5,1,9": "whole px",
-		"ignore=0,0,481,9": "outside", "line=l": "name both", "grade=fine": "make fine",
+		"ignore=0,0,481,9": "outside", "line=l": "name both", "grade=fine": "make fine", "size=64": "128 to 640",
 	} {
 		_, err := l.create(files[:3], field)
 		wantError(t, err, want)

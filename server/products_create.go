@@ -113,6 +113,8 @@ func (f *productForm) set(key, value string) (err error) {
 		f.Name = value
 	case "grade":
 		f.Grade = value
+	case "size":
+		f.Size, err = strconv.Atoi(value)
 	case "by":
 		f.By, err = value, inspection.ValidName("by", value)
 	case "line":
@@ -132,7 +134,7 @@ func (f *productForm) set(key, value string) (err error) {
 		}
 		f.Ignore = append(f.Ignore, inspection.Box{X1: float64(x1), Y1: float64(y1), X2: float64(x2), Y2: float64(y2)})
 	default:
-		err = errors.New("use name, grade, by, line, station, result, ignore, dry_run, accept_warnings, or image for files")
+		err = errors.New("use name, grade, size, by, line, station, result, ignore, dry_run, accept_warnings, or image for files")
 	}
 	return err
 }

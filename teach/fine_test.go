@@ -53,7 +53,11 @@ func engineScore(t *testing.T, m *Model, im GoodImage) float64 {
 	v := must(openFolder(dir))
 	defer func() { _ = os.RemoveAll(v.copy) }()
 	images := []GoldenImage{{Name: "a", Image: im.Image.Data.Bytes()}}
-	return must(v.infer(t.Context(), Config{}, 0.05, images, slog.New(slog.DiscardHandler)))[0].Expect[0].Score
+	found := must(v.infer(t.Context(), Config{}, 0.05, images, slog.New(slog.DiscardHandler)))[0].Expect
+	if len(found) == 0 { // below the score floor
+		return 0
+	}
+	return found[0].Score
 }
 
 func withoutPlate(t *testing.T, number int, boxes ...inspection.Box) DefectImage {

@@ -20,6 +20,7 @@ type TrainTask struct {
 
 	// For a first version:
 	Backbone   []byte // of grade fine; none: grade standard
+	Side       int    // see teach.Request
 	ScreenOnly bool   // Trained has no files
 }
 
@@ -42,7 +43,7 @@ type Trained struct {
 
 func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (out Trained, err error) {
 	kept, defects, origins := teach.Kept(t.Base.Images, t.BaseFiles)
-	req := teach.Request{Defects: defects, Ignore: models.Boxes(t.Base.Ignore), Frame: t.Base.Frame()}
+	req := teach.Request{Defects: defects, Ignore: models.Boxes(t.Base.Ignore), Frame: t.Base.Frame(), Side: t.Side}
 	if graph := t.BaseFiles[models.GraphFile]; graph != nil {
 		req.Grade, req.Backbone = taught.GradeOf(graph), graph
 	} else if t.Backbone != nil {

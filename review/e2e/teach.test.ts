@@ -66,6 +66,7 @@ test('a product is taught from dropped images, a false call is learned, and the 
   await press(page, 'KeyS')
   await page.getByRole('link', { name: p.products }).click()
   await page.getByLabel(p.name).fill('Pump cover')
+  await page.getByLabel(p.grade).selectOption('fast')
   await page.getByLabel(p.station).selectOption('L1 / covers / top')
   await drop(page, [...covers('good'), ...covers('empty')])
   const canvas = page.locator('.regions svg'), { width } = (await canvas.boundingBox())!
@@ -116,6 +117,7 @@ test('a product is taught from the next 20 frames of a camera', slow, async () =
   await inspect('lids', ...covers('empty'))
   await page.goto(`${address}?lang=en#products+`)
   await page.getByLabel(p.name).fill('lid')
+  await page.getByLabel(p.grade).selectOption('fast')
   await page.getByLabel(p.station).selectOption('L1 / lids / top')
   await button(p.capture(20)).click()
   await button(p.stop(0, 20)).waitFor()
@@ -126,4 +128,5 @@ test('a product is taught from the next 20 frames of a camera', slow, async () =
   await submit(page, p.check)
   await submit(page, p.create)
   expect(readdirSync(join(dir, 'data/models/lid/1/good'))).toHaveLength(19)
+  expect(readFileSync(join(dir, 'data/models/lid/1/model.yaml'), 'utf8')).toContain('width: 256')
 })

@@ -64,7 +64,7 @@ func (a *app) demoTeach(ctx context.Context, d demoRun) error {
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 		return cmd.Run()
 	}
-	if err := assayd("teach --name cover", "--models", models, "--recipes", filepath.Join(d.dir, "recipes"), good); err != nil {
+	if err := assayd("teach --name cover --size 256", "--models", models, "--recipes", filepath.Join(d.dir, "recipes"), good); err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
 	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, "models.dir="+models, "inference.measure=0s")

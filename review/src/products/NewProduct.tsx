@@ -64,7 +64,7 @@ export function NewProduct({ shown, who, refusal, onCreated }: { shown: boolean;
               <option value="">{p.noStation}</option>{[...cameras.keys()].sort().map(c => <option key={c}>{c}</option>)}
             </select><span className="dim">{p.stationRule}</span></label>
             <label><b>{p.grade}</b><select value={grade} onChange={e => setGrade(e.target.value)}>
-              <option value="standard">{p.standard}</option><option value="fine">{p.fine}</option></select></label>
+              <option value="standard">{p.standard}</option><option value="fast">{p.fast}</option><option value="fine">{p.fine}</option></select></label>
           </section>
           {chosen[0] && <section className="card"><h2>{p.regions}</h2><p className="dim">{p.regionsHow}</p>
             <Regions sample={chosen[0]} boxes={ignore} onChange={setIgnore} /></section>}

@@ -22,8 +22,8 @@ export const api = {
     post(`/v1/products/${name}/activate`, JSON.stringify({ version, by })),
   /** The response lists files before frames. */
   create(d: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreatedProduct> {
-    const form = new FormData()
-    for (const [key, value] of Object.entries({ name: d.name, grade: d.grade, by: d.by, ...d.place, [mode]: 'true' })) form.append(key, value)
+    const form = new FormData(), grade: Record<string, string> = d.grade === 'fast' ? { size: '256' } : { grade: d.grade }
+    for (const [key, value] of Object.entries({ name: d.name, ...grade, by: d.by, ...d.place, [mode]: 'true' })) form.append(key, value)
     for (const b of d.ignore) form.append('ignore', [b.x1, b.y1, b.x2, b.y2].join())
     for (const image of d.images) form.append(typeof image === 'string' ? 'result' : 'image', image)
     return post('/v1/products', form)
