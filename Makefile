@@ -46,8 +46,10 @@ demo-cluster: build ## Three nodes share the work of one camera, and one of them
 	@bin/assay demo --cluster
 
 .PHONY: demo-mes
-demo-mes: build ## Which parts an MES lets go and stops, and that it hears of each although it was away (DEMO_SECONDS=5 ends it early)
-	@bin/assay demo --mes
+demo-mes: build ## One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm (DEMO_SECONDS=5 ends it early)
+	@scripts/setup.sh mqtt
+	@scripts/setup.sh brokers || echo "The demo goes on without IPC-CFX."
+	@. scripts/env.sh; bin/assay demo --mes
 
 .PHONY: test
 test: ## Format, vet, lint, build and all tests, with the seconds of each stage
@@ -118,6 +120,12 @@ bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time,
 .PHONY: bench-scale
 bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 3 GB in build/scale; 5 minutes
 	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x
+
+.PHONY: bench-line
+bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT and webhook at 20 parts/s; 2 minutes
+	@scripts/setup.sh mqtt
+	@scripts/setup.sh postgres
+	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkLine$$' -benchtime 1x
 
 .PHONY: bench-peers
 bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoML (BENCH_PEERS=mosec, BENCH_QUICK=1), 6 minutes

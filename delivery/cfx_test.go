@@ -10,18 +10,15 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os"
-	"os/exec"
 	"regexp"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/Azure/go-amqp"
 
 	"github.com/assay-vision/assay/delivery"
+	"github.com/assay-vision/assay/delivery/rabbitmq"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/store"
 )
@@ -45,41 +42,20 @@ func freePort(t *testing.T) string {
 
 // startRabbitMQ returns a destination with TLS, and the reader of its queue.
 func startRabbitMQ(t *testing.T) (delivery.CFX, *amqp.Receiver) {
-	dir, bin, addr := t.TempDir(), os.Getenv("ASSAY_RABBITMQ")+"/bin/", "127.0.0.1:"+freePort(t)
+	addr := "127.0.0.1:" + freePort(t)
 	cert, ca := serverCertificate(t)
-	conf := writeFile(t, dir+"/rabbitmq.conf", strings.Join([]string{
-		"listeners.tcp = none", "listeners.ssl.1 = " + addr, "ssl_options.certfile = " + cert, "ssl_options.keyfile = " + cert,
-		"distribution.listener.interface = 127.0.0.1", "max_message_size = 8192",
-		"load_definitions = " + writeFile(t, dir+"/definitions.json", rabbitDefinitions), "",
-	}, "\n"))
-	env := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1", "ERL_EPMD_PORT="+freePort(t),
-		"RABBITMQ_CONFIG_FILE="+conf, "RABBITMQ_MNESIA_BASE="+dir, "RABBITMQ_LOG_BASE="+dir, "RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins",
-		"RABBITMQ_NODENAME=test@localhost", "RABBITMQ_DIST_PORT="+freePort(t))
-	exited := make(chan string, 2)
-	for _, program := range []string{"epmd", "rabbitmq-server"} { // RabbitMQ's own epmd would stay behind as a daemon
-		var output bytes.Buffer
-		cmd := exec.Command(bin + program)
-		cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = env, dir, &output, &output, &syscall.SysProcAttr{Setpgid: true}
-		must(t, cmd.Start())
-		var running sync.WaitGroup
-		running.Go(func() { exited <- fmt.Sprintln(program, cmd.Wait(), &output) })
-		t.Cleanup(func() { syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL); running.Wait() })
-	}
+	broker, err := rabbitmq.Start(t.TempDir(), rabbitDefinitions, "listeners.tcp = none", "listeners.ssl.1 = "+addr,
+		"ssl_options.certfile = "+cert, "ssl_options.keyfile = "+cert, "max_message_size = 8192")
+	must(t, err)
+	t.Cleanup(broker.Stop)
 	d := delivery.CFX{
 		Subscription: delivery.Subscription{Name: "mes", Alarms: true, Pause: 20 * time.Millisecond}, Address: "/exchanges/cfx", VirtualHost: "plant",
 		Broker: delivery.Broker{URL: "amqps://" + addr, User: "assay", Password: "right", RootCAs: ca},
 	}
-	var conn *amqp.Conn
-	eventually(t, "RabbitMQ", func() bool {
-		if len(exited) > 0 {
-			t.Fatal(<-exited)
-		}
-		var err error
-		conn, err = amqp.Dial(t.Context(), d.URL, &amqp.ConnOptions{
-			HostName: "vhost:plant", SASLType: amqp.SASLTypePlain(d.User, d.Password), TLSConfig: &tls.Config{RootCAs: ca, ServerName: "127.0.0.1"},
-		})
-		return err == nil
+	conn, err := broker.Dial(t.Context(), d.URL, &amqp.ConnOptions{
+		HostName: "vhost:plant", SASLType: amqp.SASLTypePlain(d.User, d.Password), TLSConfig: &tls.Config{RootCAs: ca, ServerName: "127.0.0.1"},
 	})
+	must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	t.Log(conn.Properties()["product"], conn.Properties()["version"])
 	session, err := conn.NewSession(t.Context(), nil)

@@ -135,6 +135,17 @@ var importRules = []importRule{
 		},
 	},
 	{
+		// A throw-away AMQP broker for demos and tests.
+		path:     "delivery/rabbitmq",
+		external: []string{"github.com/Azure/go-amqp"},
+	},
+	{
+		// A conveyor and a PLC for the MES demo and the line benchmark. It sees a node only from outside.
+		path:     "linesim",
+		internal: []string{"hermes", "hermes/bridge", "hermes/sim"},
+		external: []string{"google.golang.org/grpc", "github.com/simonvetter/modbus"},
+	},
+	{
 		// A throw-away MQTT broker for demos and tests.
 		path:     "delivery/mosquitto",
 		external: []string{"github.com/eclipse/paho.golang"},
@@ -248,11 +259,12 @@ var importRules = []importRule{
 		},
 	},
 	{
-		path:     "cmd",
-		internal: []string{"inspection", "proto", "models", "node", "teach", "learn", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "hermes", "hermes/bridge", "hermes/sim", "store/pgserver"},
+		path: "cmd",
+		internal: []string{"inspection", "proto", "models", "node", "teach", "learn", "camera", "camera/agent", "camera/genicam", "camera/synthetic", "camera/rtsp", "camera/video", "hermes", "hermes/bridge", "hermes/sim", "store/pgserver",
+			"linesim", "delivery/mosquitto", "delivery/rabbitmq"},
 		external: []string{
 			"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3",
-			"github.com/dustin/go-humanize", "golang.org/x/term",
+			"github.com/dustin/go-humanize", "golang.org/x/term", "github.com/Azure/go-amqp",
 			"google.golang.org/grpc", "google.golang.org/protobuf", "net/http",
 		},
 	},

@@ -66,7 +66,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		a.deliveriesCommand(), cameras.Command(&a.App), a.hermesCommand())
 	group("Models and recipes", a.modelsCommand(), a.recipesCommand(), a.thresholdsCommand(), a.templateCommand(), a.evalCommand())
 	group("Access", a.keysCommand(), a.usersCommand(), a.certsCommand())
-	shown := demo.Commands{Receive: receive, PrintPart: a.received, DrawResult: a.drawResult}
+	shown := demo.Commands{Receive: receive, DrawResult: a.drawResult}
 	group("Try it", demo.Command(&a.App, shown), a.renderCommand(), bench.Command(&a.App), a.receiveCommand())
 	root.AddCommand(versionCommand())
 }

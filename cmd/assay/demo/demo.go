@@ -46,9 +46,8 @@ const demoIoU = 0.33
 
 // Commands are the parts of other commands that the demos show.
 type Commands struct {
-	// Receive serves webhooks until ctx ends, and PrintPart prints one, as "assay receive" does.
-	Receive   func(ctx context.Context, lis net.Listener, secrets [][]byte, take func(string, *assayv1.Part) error, alarm func(*assayv1.Alarm) error) error
-	PrintPart func(id string, p *assayv1.Part) error
+	// Receive serves webhooks until ctx ends, as "assay receive" does.
+	Receive func(ctx context.Context, lis net.Listener, secrets [][]byte, take func(string, *assayv1.Part) error, alarm func(*assayv1.Alarm) error) error
 	// DrawResult writes a result's image with its defects to a file.
 	DrawResult func(ctx context.Context, client assayv1.ResultServiceClient, id, file string) error
 }
@@ -112,7 +111,7 @@ func Command(shared *cli.App, others Commands) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&teach, "teach", false, "train and run a model from 20 good images of another product")
 	cmd.Flags().BoolVar(&cluster, "cluster", false, "show how three nodes share the work, and lose nothing when one is killed")
-	cmd.Flags().BoolVar(&mes, "mes", false, "show the MES interlock, and webhook delivery after a receiver outage")
+	cmd.Flags().BoolVar(&mes, "mes", false, "show one line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm")
 	cmd.Flags().BoolVar(&faulty, "faulty", false, "simulate a line on which most boards have many defects or dust, to practise reviewing")
 	cmd.Flags().BoolVar(&smt, "hermes", false, "show how verdicts travel with six boards through an SMT line")
 	cmd.MarkFlagsMutuallyExclusive("teach", "cluster", "mes", "hermes", "faulty")

@@ -3,222 +3,258 @@ package demo
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/assay-vision/assay/camera"
+	"google.golang.org/grpc"
+
 	"github.com/assay-vision/assay/camera/synthetic"
 	"github.com/assay-vision/assay/cmd/assay/childnode"
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/proto"
+	"github.com/assay-vision/assay/linesim"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// demoParts are the parts of the demo: what comes past the camera of each, and what the MES must learn of it.
-var demoParts = []struct {
+// The stations of the MES demo, in the order of the line.
+const (
+	hermesStation = "aoi"
+	plcStation    = "final"
+)
+
+// mesBoard is a board of the MES demo.
+type mesBoard struct {
 	serial  string
-	boards  []bool // an image for each view, top then bottom; true: with defects
-	refusal inspection.Refusal
-	verdict inspection.Verdict
+	failsAt string // the station at which its bottom has a defect; empty: none
+	alarm   bool   // is active after it
 	story   string
-}{
-	{"SN-1", []bool{false, false}, "", inspection.Pass, "both sides are good"},
-	{"SN-2", []bool{false, true}, inspection.RefusalVerdict, inspection.Fail, "its bottom has defects"},
-	{"SN-3", []bool{false}, inspection.RefusalIncomplete, inspection.Undetermined, "its bottom never comes"},
-	{"SN-4", nil, inspection.RefusalNotInspected, 0, "it is never inspected"},
 }
 
-// demoMES queries the interlock, and delivers webhooks to a receiver that starts late.
+var mesBoards = []mesBoard{
+	{"SN-1", "", false, ""},
+	{"SN-2", hermesStation, false, "diverted"},
+	{"SN-3", plcStation, false, "a tool breaks after aoi"},
+	{"SN-4", plcStation, false, ""},
+	{"SN-5", plcStation, true, "third in a row"},
+	{"SN-6", "", true, "the tool is repaired"},
+	{"SN-7", "", true, ""},
+	{"SN-8", "", false, "third good one"},
+}
+
+// mesLine is one line with every interface of a node.
+type mesLine struct {
+	*app
+	dir      string
+	series   *synthetic.Series // boards 0 and 2 are good, board 1 has a defect
+	settings []string          // of the node
+	inboxes  []*inbox
+	cleanup  []func()
+
+	node     *childnode.Node
+	conn     *grpc.ClientConn
+	conveyor *linesim.Conveyor
+	plc      *linesim.PLC
+}
+
+// demoMES runs boards through a Hermes station and a PLC station, and checks what each system learns of them.
 func (a *app) demoMES(ctx context.Context, d demoRun) error {
-	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, d.boards))
-	if err != nil {
-		return fmt.Errorf("--boards: %w", err)
+	l := &mesLine{app: a, dir: d.dir}
+	defer func() {
+		for _, f := range slices.Backward(l.cleanup) {
+			f()
+		}
+	}()
+	if _, err := os.Stat(filepath.Join(d.dir, "data")); err == nil {
+		return fmt.Errorf("%s has the results of an earlier demo: remove it, or name another --dir", d.dir)
 	}
-	defer source.Close()
-	recipe := filepath.Join(d.dir, "recipes", "demo-board.yaml")
-	if err := errors.Join(writeDemoRecipe(filepath.Dir(recipe), source.Series()), requireTwoViews(recipe)); err != nil {
-		return err
-	}
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
-	secretFile := filepath.Join(d.dir, "mes.secret")
-	if err := os.WriteFile(secretFile, []byte(base64.StdEncoding.EncodeToString(secret)+"\n"), 0o600); err != nil {
-		return err
-	}
-	at, err := childnode.FreeAddrs(1)
+	startReceiver, err := l.addWebhook()
 	if err != nil {
 		return err
 	}
-	program, err := siblingProgram("assayd")
-	if err != nil {
-		return err
+	for _, step := range []func(context.Context) error{
+		l.addMQTT, l.addCFX, l.addFiles, l.writeRecipe, l.start, l.runBoards, l.checkInterlock, startReceiver, l.checkInboxes,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
-	node, err := childnode.Start(ctx, program, d.dir, reportWaiting, fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+at[0]+"/", secretFile))
-	if err != nil {
-		return err
-	}
-	defer node.Stop()
-	a.UseLocalNode(node.GRPC)
-	fmt.Fprintf(a.Out, "A node is up at %s. It notifies an MES of each part, but the receiver is still down.\n", node.GRPC)
-	if err := a.sendDemoParts(ctx, source); err != nil {
-		return err
-	}
-	if err := errors.Join(a.checkInterlock(ctx), a.deliverParts(ctx, at[0], secret)); err != nil {
-		return err
-	}
+	fmt.Fprintln(a.Out, "\nAs expected: only good boards moved on, and each system has every result and both alarm events.")
 	if d.stay != 0 {
+		self := cli.Self() + " --addr " + l.node.GRPC
 		a.next("Where to look next, while the node is up:", hints{
-			{cli.Self() + " --addr " + node.GRPC + " parts", "the result of each part"},
-			{"curl -fsS 'http://" + node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go", "a whole interlock"},
-			{cli.Self() + " --addr " + node.GRPC + " deliveries", "the webhooks and their backlog"},
+			{self + " parts", "the result of each part"},
+			{self + " alarms --history", "the alarm's two events"},
+			{self + " deliveries", "the consumers and their backlog"},
+			{"curl -fsS 'http://" + l.node.HTTP + "/v1/interlock?serial=SN-1&line=demo&station=aoi' && echo go", "a whole interlock"},
+			{"ls -R " + filepath.Join(d.dir, "files"), "the result files"},
 		})
 		wait(ctx, d.stay)
 	}
 	return nil
 }
 
-// requireTwoViews changes the demo's recipe so that a part has two sides.
-func requireTwoViews(recipe string) error {
+func (l *mesLine) onClose(f func()) { l.cleanup = append(l.cleanup, f) }
+
+func (l *mesLine) set(format string, args ...any) {
+	l.settings = append(l.settings, fmt.Sprintf(format, args...))
+}
+
+// writeRecipe writes the demo's recipe for boards with two sides.
+func (l *mesLine) writeRecipe(context.Context) (err error) {
+	cfg := synthetic.DefaultSeries(synthetic.SetDemo)
+	cfg.Schedule = []synthetic.Flaws{{}, {Defects: 1}, {}}
+	if l.series, err = synthetic.NewSeries(cfg); err != nil {
+		return err
+	}
+	recipe := filepath.Join(l.dir, "recipes", "demo-board.yaml")
+	if err := writeDemoRecipe(filepath.Dir(recipe), l.series); err != nil {
+		return err
+	}
 	text, err := os.ReadFile(recipe)
 	if err != nil {
-		return fmt.Errorf("read the demo's recipe: %w", err)
+		return err
 	}
-	two := bytes.Replace(text, []byte("views: [top]"), []byte("views: [top, bottom]\npart_timeout: 2s"), 1)
+	two := bytes.Replace(text, []byte("views: [top]"), []byte("views: [top, bottom]\npart_timeout: "+frameTimeout.String()), 1)
 	if len(two) == len(text) {
 		return fmt.Errorf("%s does not say views: [top]", recipe)
 	}
 	return os.WriteFile(recipe, two, 0o600)
 }
 
-// sendDemoParts sends the images of all parts and waits until they are recorded.
-func (a *app) sendDemoParts(ctx context.Context, source *synthetic.Source) (err error) {
-	s, err := a.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: "aoi", Camera: "cam-1", Recipe: "demo-board", ConnectTimeout: frameTimeout}, nil)
+// start starts the node, the cameras, the conveyor and the PLC.
+func (l *mesLine) start(ctx context.Context) error {
+	modbus, err1 := childnode.FreeAddrs(1)
+	program, err2 := siblingProgram("assayd")
+	err := errors.Join(err1, err2)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, cli.CloseStream(ctx, s, frameTimeout)) }()
-	for _, p := range demoParts {
-		for i, defects := range p.boards {
-			shot, err := board(ctx, source, defects)
+	l.settings = append(l.settings, "arming.stations=demo/"+hermesStation, "arming.timeout="+frameTimeout.String(),
+		"plc.allow=127.0.0.1", "plc.modbus.listen="+modbus[0], "plc.modbus.stations=[{unit: 1, line: demo, station: "+plcStation+"}]",
+		"alarms.rules=[{kind: consecutive_defects, count: 3}]", "alarms.clear_after=0", "inference.measure=0")
+	if l.node, err = childnode.Start(ctx, program, l.dir, reportWaiting, l.settings...); err != nil {
+		return err
+	}
+	l.onClose(l.node.Stop)
+	l.UseLocalNode(l.node.GRPC)
+	if l.conn, err = l.node.Dial(); err != nil {
+		return err
+	}
+	l.onClose(func() { _ = l.conn.Close() })
+	first, err1 := l.openStation(ctx, hermesStation)
+	second, err2 := l.openStation(ctx, plcStation)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	if l.conveyor, err = linesim.NewConveyor(ctx, l.conn, "demo", hermesStation, first); err != nil {
+		return err
+	}
+	l.onClose(func() { _ = l.conveyor.Close() })
+	if l.plc, err = linesim.DialPLC(modbus[0], second); err != nil {
+		return err
+	}
+	l.onClose(func() { _ = l.plc.Close() })
+	return nil
+}
+
+// openStation gives a station its job order, and returns the trigger of its camera.
+func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trigger, error) {
+	job := &assayv1.SetJobRequest{Line: "demo", Station: station, Lot: "LOT-7", Recipe: "demo-board", By: "mes"}
+	if _, err := assayv1.NewJobServiceClient(l.conn).SetJob(ctx, job); err != nil {
+		return nil, l.Explain("set the job order", err)
+	}
+	s, err := l.OpenStream(ctx, cli.CameraFlags{Line: "demo", Station: station, Camera: "cam-1", ConnectTimeout: frameTimeout}, nil)
+	if err != nil {
+		return nil, err
+	}
+	l.onClose(func() { _ = cli.CloseStream(ctx, s, time.Second) })
+	return func(ctx context.Context, serial string) error {
+		sides := []int{0, 2}
+		if slices.ContainsFunc(mesBoards, func(b mesBoard) bool { return b.serial == serial && b.failsAt == station }) {
+			sides[1] = 1
+		}
+		for i, view := range []string{"top", "bottom"} {
+			board, err := l.series.Board(sides[i])
 			if err != nil {
 				return err
 			}
-			f := shot.Frame
-			f.Serial, f.View, f.RunID, f.Lot, f.Budget = p.serial, []string{"top", "bottom"}[i], "1", "LOT-7", frameTimeout
-			t, err := s.Send(ctx, f)
-			f.Image.Data.Release()
+			data, err := board.JPEG(95)
 			if err != nil {
 				return err
 			}
-			if _, err := t.Settled(ctx); err != nil {
+			image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
+			if _, err := s.Send(ctx, inspection.Frame{View: view, Reference: board.Reference, Budget: frameTimeout, Image: image}); err != nil {
 				return err
 			}
 		}
+		return nil
+	}, nil
+}
+
+func (l *mesLine) runBoards(ctx context.Context) error {
+	fmt.Fprintf(l.Out, "A node is up at %s. Station %s sits between two Hermes machines, and a\n"+
+		"Modbus PLC controls station %s. The MES's webhook receiver is still down.\n\n", l.node.GRPC, hermesStation, plcStation)
+	const row = "%-7s%-15s%-10s%-16s%s"
+	fmt.Fprintf(l.Out, row+"\n", "BOARD", "HERMES", "PLC SLOT", "ALARM REGISTER", "NOTE")
+	for _, b := range mesBoards {
+		cells, err := l.runBoard(ctx, b)
+		if err != nil {
+			return fmt.Errorf("board %s: %w", b.serial, err)
+		}
+		fmt.Fprintln(l.Out, strings.TrimSpace(fmt.Sprintf(row, b.serial, cells[0], cells[1], cells[2], b.story)))
 	}
 	return nil
 }
 
-// board draws boards until one is as it is wanted.
-func board(ctx context.Context, source *synthetic.Source, defects bool) (camera.Shot, error) {
-	for {
-		shot, err := source.Next(ctx)
-		if err != nil {
-			return shot, fmt.Errorf("the demo needs more --boards: %w", err)
+// runBoard returns what the next machine, the PLC's slot and its alarm register say.
+func (l *mesLine) runBoard(ctx context.Context, b mesBoard) (cells [3]string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, frameTimeout)
+	defer cancel()
+	cells, failed := [3]string{"FailedBoard=2", "-"}, hermesStation
+	o, err := l.conveyor.Inspect(ctx, b.serial)
+	if err == nil && o.Good {
+		cells, failed = [3]string{"FailedBoard=1", "NG"}, plcStation
+		if o, err = l.plc.Inspect(ctx, b.serial); o.Good {
+			cells[1], failed = "OK", ""
 		}
-		if truth, _ := source.Truth(shot.Frame.Serial); (len(truth) > 0) == defects {
-			return shot, nil
-		}
-		shot.Frame.Image.Data.Release()
 	}
+	if err != nil {
+		return cells, err
+	}
+	if failed != b.failsAt {
+		return cells, fmt.Errorf("it was stopped at %q, and has a defect at %q", failed, b.failsAt)
+	}
+	var bits uint16
+	if b.alarm {
+		bits = inspection.AlarmConsecutiveDefects.Bit()
+	}
+	cells[2] = fmt.Sprintf("0x%04x", bits)
+	return cells, l.plc.AwaitAlarms(ctx, bits)
 }
 
-// checkInterlock checks the interlock's answer for each part.
-func (a *app) checkInterlock(ctx context.Context) error {
-	conn, err := a.Dial()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	fmt.Fprintln(a.Out, "\nMay it move on?")
-	var wrong []string
-	for _, p := range demoParts {
-		one, done := cli.CallContext(ctx)
-		resp, err := assayv1.NewPartServiceClient(conn).MayPass(one, &assayv1.MayPassRequest{Serial: p.serial, Line: "demo", Station: "aoi"})
-		done()
+func (l *mesLine) checkInterlock(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, frameTimeout)
+	defer cancel()
+	fmt.Fprintf(l.Out, "\nAt packing, the MES asks the interlock of station %s:\n", plcStation)
+	for i, want := range []inspection.Refusal{"", inspection.RefusalNotInspected, inspection.RefusalVerdict} {
+		serial := mesBoards[i].serial
+		resp, err := assayv1.NewPartServiceClient(l.conn).MayPass(ctx, &assayv1.MayPassRequest{Serial: serial, Line: "demo", Station: plcStation})
 		if err != nil {
-			return a.Explain("ask for part "+p.serial, err)
+			return l.Explain("ask for part "+serial, err)
 		}
 		answer := "yes"
 		if !resp.GetYes() {
 			answer = "NO, " + resp.GetRefusal()
 		}
-		fmt.Fprintf(a.Out, "  %s (%s): %s: %s\n", p.serial, p.story, answer, resp.GetWhy())
-		if resp.GetYes() != (p.refusal == "") || resp.GetRefusal() != string(p.refusal) {
-			wrong = append(wrong, p.serial)
+		fmt.Fprintf(l.Out, "  %s: %s\n", serial, answer)
+		if resp.GetYes() != (want == "") || resp.GetRefusal() != string(want) {
+			return fmt.Errorf("the interlock's answer is wrong for %s: %s", serial, resp.GetWhy())
 		}
-	}
-	if len(wrong) > 0 {
-		return fmt.Errorf("the interlock's answer is wrong for %s", strings.Join(wrong, ", "))
 	}
 	return nil
-}
-
-// deliverParts starts the receiver and waits until it has each part's final state.
-func (a *app) deliverParts(ctx context.Context, addr string, secret []byte) error {
-	var lc net.ListenConfig
-	lis, err := lc.Listen(ctx, "tcp", addr)
-	if err != nil {
-		return fmt.Errorf("start the receiver: %w", err)
-	}
-	fmt.Fprintln(a.Out, "\nThe receiver is up now. It receives:")
-	var mu sync.Mutex
-	last, all := map[string]inspection.Verdict{}, make(chan struct{})
-	var once sync.Once
-	allDelivered := func() bool {
-		for _, p := range demoParts {
-			if v, ok := last[p.serial]; ok != (p.boards != nil) || v != p.verdict {
-				return false
-			}
-		}
-		return true
-	}
-	receiving, stop := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	var receiver sync.WaitGroup
-	receiver.Go(func() {
-		ended <- a.Receive(receiving, lis, [][]byte{secret}, func(id string, p *assayv1.Part) error {
-			mu.Lock()
-			defer mu.Unlock()
-			last[p.GetSerial()] = proto.ToVerdict(p.GetVerdict())
-			if allDelivered() {
-				once.Do(func() { close(all) })
-			}
-			fmt.Fprint(a.Out, "  ")
-			return a.PrintPart(id, p)
-		}, func(*assayv1.Alarm) error { return nil })
-	})
-	defer receiver.Wait()
-	defer stop()
-	select {
-	case <-all:
-		mu.Lock()
-		defer mu.Unlock()
-		fmt.Fprintln(a.Out, "\nAs expected: one part moved on, three were stopped, and the MES was notified of each inspected part.")
-		return nil
-	case <-time.After(frameTimeout):
-		return fmt.Errorf("after %v the receiver still lacks the final state of some parts", frameTimeout)
-	case err := <-ended:
-		return errors.Join(errors.New("the receiver ended"), err)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

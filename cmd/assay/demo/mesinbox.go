@@ -1,0 +1,101 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// inbox is what one system of the MES demo has received.
+type inbox struct {
+	name string
+	poll func(context.Context) error // fetches messages; nil: they are pushed
+
+	mu     sync.Mutex
+	passed map[string]bool // by STATION/SERIAL
+	alarms []string        // ID and state, without repeated deliveries
+}
+
+func (l *mesLine) newInbox(name string) *inbox {
+	in := &inbox{name: name, passed: map[string]bool{}}
+	l.inboxes = append(l.inboxes, in)
+	return in
+}
+
+func (in *inbox) addPart(station, serial string, passed bool) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.passed[station+"/"+serial] = passed
+}
+
+func (in *inbox) addAlarm(id, state string) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if event := id + " " + state; !slices.Contains(in.alarms, event) {
+		in.alarms = append(in.alarms, event)
+	}
+}
+
+// await waits until the inbox has exactly the content of want.
+func (in *inbox) await(ctx context.Context, want *inbox) error {
+	for {
+		var err error
+		if in.poll != nil {
+			err = in.poll(ctx)
+		}
+		in.mu.Lock()
+		passed, alarms := maps.Clone(in.passed), slices.Clone(in.alarms)
+		in.mu.Unlock()
+		if maps.Equal(passed, want.passed) && slices.Equal(alarms, want.alarms) {
+			return nil
+		}
+		if err == nil {
+			select {
+			case <-time.After(20 * time.Millisecond):
+				continue
+			case <-ctx.Done():
+				err = ctx.Err()
+			}
+		}
+		return fmt.Errorf("%s has received %v and %q, not %v and %q: %w", in.name, passed, alarms, want.passed, want.alarms, err)
+	}
+}
+
+// checkInboxes compares each system's messages with the boards and with the node's alarm history.
+func (l *mesLine) checkInboxes(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*frameTimeout) // a webhook's retries may be five minutes apart
+	defer cancel()
+	history, err := assayv1.NewAlarmServiceClient(l.conn).ListAlarmEvents(ctx, &assayv1.ListAlarmEventsRequest{})
+	if err != nil {
+		return l.Explain("list alarm events", err)
+	}
+	events := history.GetEvents()
+	if len(events) != 2 {
+		return fmt.Errorf("the node has recorded %d alarm events, not 2: %v", len(events), events)
+	}
+	fmt.Fprintf(l.Out, "\nThe alarm was %s:\n  %s\n", events[0].GetKind(), events[0].GetMessage())
+	want, failed := &inbox{passed: map[string]bool{}}, 0
+	want.addAlarm(events[0].GetId(), "raised")
+	want.addAlarm(events[0].GetId(), "cleared")
+	for _, b := range mesBoards {
+		for _, station := range []string{hermesStation, plcStation} {
+			if want.addPart(station, b.serial, b.failsAt != station); b.failsAt == station {
+				failed++
+				break
+			}
+		}
+	}
+	fmt.Fprintln(l.Out, "\nThe webhook receiver is up now. Read back from each system:")
+	for _, in := range l.inboxes {
+		if err := in.await(ctx, want); err != nil {
+			return err
+		}
+		fmt.Fprintf(l.Out, "  %-20s%d passed, %d failed, alarm raised and cleared\n", in.name, len(want.passed)-failed, failed)
+	}
+	return nil
+}
