@@ -66,6 +66,15 @@ func (im *Images) mark(ctx context.Context, marks []mark) error {
 	return err
 }
 
+// makeSpaceToOpen releases the ballast on a full disk. SQLite writes when it opens a database, and only a running node
+// can evict images or raise an alarm.
+func (s *Store) makeSpaceToOpen() {
+	const needed = 1 << 20
+	if free, err := diskFree(s.cfg.Dir); err == nil && free < needed && newBallast(s.cfg.Dir, 0).release() {
+		s.log.Warn("the data disk is full: the ballast file was removed so that the database can be opened; free disk space")
+	}
+}
+
 // restoreBallast makes the ballast again when there is space for it.
 func (im *Images) restoreBallast() {
 	if err := im.ballast.allocate(im.dir, im.cfg.MinFree); err != nil {

@@ -123,7 +123,7 @@ func TestAllAlarmsOutlastAKillAndAFullDisk(t *testing.T) {
 	node.kill()
 	full := newFiller(t, disk)
 	full.fill()
-	s.start()
+	s.start().ready()
 	s.waitForAlarms(inspection.AlarmKinds()...)
 	if _, metrics := s.get("/metrics"); !strings.Contains(metrics, `assay_alarms_active{kind="no_frames",line="line-1",station="aoi"} 1`) {
 		t.Error("the metrics lack the alarm no_frames")
