@@ -75,6 +75,7 @@ func restartUnderParts(t *testing.T, end func(*mosquitto.Broker)) (*site, []mqtt
 	s, broker, got := siteWithBroker[mqttPart](t, "assay/+/+/part")
 	broker.Stop() // saves the subscriber's session
 	s.start()
+	s.until("the node answers", func() bool { code, _ := s.get("/v1/parts"); return code == http.StatusOK })
 	restart := func() {
 		if err := broker.Restart(t.Context()); err != nil {
 			t.Fatal(err)
