@@ -112,6 +112,7 @@ func TestAnOpenBatchOutlivesARestartAndRepeatsNoOtherLot(t *testing.T) {
 	late.Frame.Lot, late.Frame.View = "LOT", "bottom"
 	commit(t, s, late)
 	takeCSV(t, d, "LOT.2.csv", "open PASS")
+	isEmpty(t, d.Folder)
 }
 
 // crashing loses every cursor, as a node that dies between the rename and the save.

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -52,7 +53,7 @@ func siteWithBroker[M any](t *testing.T, topic string) (*site, *mosquitto.Broker
 		if err := json.Unmarshal(payload, &m); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(5 * time.Millisecond) // slower than the node, so that the broker holds messages when it ends
+		time.Sleep(10 * time.Millisecond) // slower than the node, so that the broker holds messages when it ends
 		mu.Lock()
 		defer mu.Unlock()
 		got = append(got, m)
@@ -135,6 +136,8 @@ func TestBrokersMosquittoIsTerminated(t *testing.T) {
 	if n := s.lacking(got); n > 0 {
 		t.Fatalf("the subscriber lacks the last version of %d parts", n)
 	}
+	_, metrics := s.get("/metrics")
+	t.Log(regexp.MustCompile(`assay_delivery_parts_total\{.*`).FindString(metrics))
 	t.Logf("10 x SIGTERM: all 2000 parts in their last version, in order; %d messages, %d of them repeats", len(got), len(got)-len(seen))
 }
 

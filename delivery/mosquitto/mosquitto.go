@@ -139,6 +139,10 @@ func Subscribe(ctx context.Context, broker, filter string, take func(topic strin
 		AttemptConnection: func(ctx context.Context, _ autopaho.ClientConfig, u *url.URL) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", u.Host) // without the environment's proxy
 		},
+		ConnectPacketBuilder: func(c *paho.Connect, _ *url.URL) (*paho.Connect, error) {
+			c.Properties.ReceiveMaximum = new(uint16(5)) // asks the broker to hold a slow subscriber's backlog
+			return c, nil
+		},
 		OnConnectionUp: func(m *autopaho.ConnectionManager, _ *paho.Connack) {
 			subscribing.Go(func() {
 				_, err := m.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: filter, QoS: 1}}})
