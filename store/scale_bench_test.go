@@ -87,7 +87,8 @@ func copyFirstDay(b *testing.B, s *store.Store, day int) {
 		"n result part revision event":    fmt.Sprint("# + ", n),
 		"received began first last until": fmt.Sprint("# + ", later.Microseconds()),
 		"step":                            fmt.Sprint("# + ", int(later.Seconds())),
-		"id session serial lot":           fmt.Sprintf("'%03d' || substr(#, 4)", day),
+		"id":                              fmt.Sprintf("substr(#, 1, 16) || '%03d' || substr(#, 20)", day),
+		"session serial lot":              fmt.Sprintf("'%03d' || substr(#, 4)", day),
 	} {
 		for c := range strings.FieldsSeq(columns) {
 			changed[c] = strings.ReplaceAll(expression, "#", c)

@@ -78,6 +78,20 @@ func TestSumsRecoverFromAnOlderNode(t *testing.T) {
 	wantBackfill(t, s)
 }
 
+func TestReviewedFrameThatJoinsARunIsNoFirstPass(t *testing.T) {
+	s := open(t, t.TempDir())
+	unread := storetest.Entry(2, inspection.Fail)
+	unread.Frame.Serial, unread.Frame.View = "", "bottom"
+	record(t, s, storetest.Entry(1, inspection.Pass), unread)
+	decide(t, s, 2, inspection.JudgedGood)
+	_, err := s.SetSerial(t.Context(), unread.Key.ID(), "SN0001")
+	noError(t, err)
+	want := stats.Parts{Verdicts: stats.Verdicts{Pass: 1}, FirstRuns: 1, FirstGood: 1}
+	if got := report(t.Context(), t, s, stats.Query{}).Total.Parts; got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestSumsFilters(t *testing.T) {
 	s := open(t, t.TempDir())
 	recordShift(t, s)

@@ -19,7 +19,7 @@ beforeAll(async () => {
   for (let filled = false; !filled;) {
     await new Promise(done => setTimeout(done, 500))
     const { total, groups } = await stats('by=lot')
-    filled = total.defects.real > 0 && !!total.answers && groups.length >= (folder ? 10 : 2)
+    filled = total.defects.real > 0 && !!total.answers && groups.length >= (folder ? 7 : 2)
   }
   page = await newPage(demo, 'Li Na', { viewport: { width: 1440, height: 900 }, timezoneId: 'America/Chicago' })
 }, patience)

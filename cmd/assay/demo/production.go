@@ -6,6 +6,7 @@ import (
 	"image"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/camera"
@@ -74,8 +75,13 @@ func (a *app) produce(ctx context.Context, station string, boards synthetic.Sour
 	}
 	defer func() { _ = cli.CloseStream(ctx, s, time.Second) }() // the node may have ended first
 	results, called := assayv1.NewResultServiceClient(conn), 0
-	return s.Run(ctx, &conveyor{Source: source}, func(_ camera.Shot, o camera.Outcome) error {
-		if !cli.ByModel(o) || len(o.Answer.Judgement.Called()) == 0 {
+	belt := &conveyor{Source: source}
+	return s.Run(ctx, belt, func(_ camera.Shot, o camera.Outcome) error {
+		if !cli.ByModel(o) {
+			belt.unjudged.Add(1)
+			return nil
+		}
+		if len(o.Answer.Judgement.Called()) == 0 {
 			return nil
 		}
 		if called++; called%4 == 0 { // left for the person at the page
@@ -103,8 +109,9 @@ func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1
 // conveyor yields one board per takt, in lots.
 type conveyor struct {
 	camera.Source
-	sent int
-	due  time.Time
+	sent     int
+	due      time.Time
+	unjudged atomic.Int64 // each such board extends the budget, so that the demo works on a slow machine too
 }
 
 // Next implements camera.Source.
@@ -113,6 +120,7 @@ func (c *conveyor) Next(ctx context.Context) (camera.Shot, error) {
 	c.due = time.Now().Add(productionTakt)
 	shot, err := c.Source.Next(ctx)
 	shot.Frame.Lot = fmt.Sprintf("L%03d", 1+c.sent/lotBoards)
+	shot.Frame.Budget = min(demoBudget*time.Duration(1+c.unjudged.Load()), frameTimeout)
 	c.sent++
 	return shot, err
 }

@@ -42,7 +42,7 @@ export function DefectMap({ data }: { data: LineData }) {
     const { x1, y1, x2, y2 } = g.area!, { station, recipe, view, reference } = g, area = [x1, y1, x2, y2].join()
     return {
       title: `${count(allDefects(g))} × ${name(g.class)}`,
-      detail: outcomes.filter(([o]) => g.defects[o]).map(([o]) => `${count(g.defects[o])} ${l[o]}`).join(', '),
+      detail: `x ${Math.round(50 * (x1 + x2))} %, y ${Math.round(50 * (y1 + y2))} % · ` + outcomes.filter(([o]) => g.defects[o]).map(([o]) => `${count(g.defects[o])} ${l[o]}`).join(', '),
       link: images(data, { station, recipe, view, reference, class: g.class, area, decision: g.called ? '' : 'escape' }),
       outcome: (['real', 'missed', 'undecided'] as const).find(o => g.defects[o]) ?? 'falseCalls',
       style: { left: `${50 * (x1 + x2)}%`, top: `${50 * (y1 + y2)}%`, width: 8 + 16 * Math.sqrt(allDefects(g) / Math.max(5, allDefects(groups[0]))) },

@@ -37,6 +37,8 @@ export interface LineData {
   period: (typeof periods)[number]; by: 'hour' | 'lot'; lines: string[]
   /** Selects the results that the figures count. */
   filter: Params
+  /** Frames of this period and of the one before that await review. */
+  waiting: number[]
   samples: Report; previous: Report; classes: Group[]; locations: Group[]; stations: StationState[]; recipes: NamedRecipe[]
 }
 
@@ -69,13 +71,14 @@ export async function loadLine(params: Params): Promise<LineData> {
   const { from, to, groups } = await stats({ by: 'station', period, at: params.at })
   const before = { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
   // A station that has fallen silent must not vanish.
-  const known = [...groups, ...(await stats({ ...before, by: 'station' })).groups]
+  const earlier = await stats({ ...before, by: 'station' }), known = [...groups, ...earlier.groups]
   const line = params.line || known[0]?.line, where = { line, station: params.station }, filter = { ...where, from, to }
-  const [samples, previous, classes, locations, { recipes }, stations] = await Promise.all([
+  const [samples, previous, classes, locations, { recipes }, stations, ...open] = await Promise.all([
     loadSamples(filter, params.by), stats({ ...where, ...before }), stats({ ...filter, by: 'class' }), stats({ ...filter, by: 'location' }),
     get<{ recipes: NamedRecipe[] }>('recipes'),
     Promise.all(distinct(known.filter(g => g.line === line).map(g => g.station)).map(name => loadStation(line!, name, to, groups))),
+    ...[filter, { ...where, from: earlier.from, to: from }].map(f => get<ListResults>('results', { ...f, open: 'true', page_size: '1' })),
   ])
-  const lines = distinct([line, ...known.map(g => g.line)])
-  return { params, period, lines, filter, ...samples, previous, classes: classes.groups, locations: locations.groups, stations, recipes }
+  const lines = distinct([line, ...known.map(g => g.line)]), waiting = open.map(o => o.left)
+  return { params, period, lines, filter, waiting, ...samples, previous, classes: classes.groups, locations: locations.groups, stations, recipes }
 }
