@@ -1,9 +1,9 @@
 // The line view of a running demo. With REVIEW_PICTURES it also takes the screenshots of docs/review.md.
-import { AxeBuilder } from '@axe-core/playwright'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Report } from '../src/line/api.ts'
 import { lineTexts } from '../src/line/text.ts'
+import { audit } from './audit.ts'
 import { newPage, patience, startDemo, unmeasured, type Demo } from './demo.ts'
 
 const folder = process.env.REVIEW_PICTURES, l = lineTexts.en
@@ -30,16 +30,22 @@ async function open(query = 'lang=en&theme=dark', fragment = 'line'): Promise<vo
   await page.locator('.ln-totals').waitFor()
 }
 
-const findings = async () => (await new AxeBuilder({ page }).setLegacyMode(true).options({ resultTypes: ['violations'] }).analyze())
-  .violations.flatMap(v => v.nodes.map(n => `${v.id}: ${n.target} ${n.failureSummary}`))
+/** The marks of a chart cannot be as large as a finger. */
+const findings = async () => (await audit(page)).filter(f => !f.startsWith('too small'))
 
-test.each([['zh', 'light'], ['en', 'dark']])('the line in pictures, and axe finds nothing: %s, %s', { timeout: patience }, async (language, theme) => {
+test.each([['zh', 'light'], ['en', 'dark']])('every card is filled, and axe finds nothing: %s, %s', { timeout: patience }, async (language, theme) => {
   await open(`lang=${language}&theme=${theme}`)
   for (const part of ['.ln-stations li:nth-child(2) img', '.ln-bar', '.ln-pareto td .ln-real', '.ln-map img', '.ln-point']) await page.locator(part).first().waitFor()
   await page.waitForFunction(() => [...document.images].every(i => i.naturalWidth > 0))
   expect(await page.locator('.ln-head p').textContent()).toMatch(new RegExp(`${shifts[0]} – .* ${shifts[1]} \\(UTC\\+05:30\\)`))
   if (folder) await page.screenshot({ path: `${folder}/line-${language}.png` })
   expect(await findings()).toEqual([])
+})
+
+test.each(['.ln-pareto td:nth-child(3) a', '.ln-map li a', '.ln-control a'])('%s leads to its images', { timeout: patience }, async figure => {
+  await open()
+  await page.locator(figure).first().click()
+  await page.locator('.partcard img').first().waitFor()
 })
 
 test('it fits a tablet, and prints on one sheet, black on white', { timeout: patience }, async () => {
