@@ -118,7 +118,7 @@ bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time,
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkRecord$$' -benchtime 1x
 
 .PHONY: bench-scale
-bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 3 GB in build/scale; 5 minutes
+bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 2 GB in build/scale; 5 minutes
 	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x
 
 .PHONY: bench-line
