@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 # g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
-debian_packages=(libopencv-dev libjpeg-dev pkg-config g++ strace)
+debian_packages=(libopencv-dev libjpeg-dev libpng-dev pkg-config g++ strace)
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
@@ -49,8 +49,8 @@ need_programs() {
 
 install_debian_packages() {
   if ! command -v dpkg-query >/dev/null; then
-    command -v pkg-config >/dev/null && pkg-config --exists opencv4 libjpeg libavcodec libavformat libswscale && return
-    die "this is not Debian, and pkg-config does not find all libraries. Install OpenCV 4, FFmpeg 5 and libjpeg-turbo with their headers, pkg-config, g++ and strace, then run this again."
+    command -v pkg-config >/dev/null && pkg-config --exists opencv4 libjpeg libpng libavcodec libavformat libswscale && return
+    die "this is not Debian, and pkg-config does not find all libraries. Install OpenCV 4, FFmpeg 5, libpng and libjpeg-turbo with their headers, pkg-config, g++ and strace, then run this again."
   fi
   local package status missing=()
   for package in "${debian_packages[@]}"; do

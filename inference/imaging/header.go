@@ -107,7 +107,7 @@ func readRawHeader(im inspection.Image, limits Limits) (Header, error) {
 	return h, im.Validate()
 }
 
-// CheckEncoded must pass before data goes to a decoder that picks the format by itself, as OpenCV and browsers do. It
+// CheckEncoded must pass before data goes to a decoder that picks the format by itself, as browsers do. It
 // requires the full signature of JPEG or PNG and a declared size within limits. Unlike ReadHeader it accepts variants
 // that no model takes, such as 16 bits a sample. Errors wrap inspection.ErrImage or inspection.ErrImageTooLarge.
 func CheckEncoded(data []byte, limits Limits) error {

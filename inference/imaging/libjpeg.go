@@ -10,6 +10,8 @@ import "C"
 
 import (
 	"fmt"
+	"image"
+	"unsafe"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -36,4 +38,25 @@ func decodeJPEG(data []byte, padding int, dst *Picture) error {
 	}
 	dst.padded = skipped > 0
 	return nil
+}
+
+// tolerateDamage, as decodeJPEG's padding, lets libjpeg fill in what is missing. Never use it for a model's input.
+const tolerateDamage = C.ASSAY_TOLERATE_DAMAGE
+
+// writeJPEG encodes a part of p, which is grey or BGR.
+func writeJPEG(p *Picture, part image.Rectangle) ([]byte, error) {
+	const quality = 95 // fine lines stay as they are
+	var (
+		out     *C.char
+		size    C.size_t
+		message [C.JMSG_LENGTH_MAX]C.char
+	)
+	first := p.buf[(part.Min.Y*p.w+part.Min.X)*p.c:]
+	failed := C.assay_encode_jpeg(cBytes(first), C.uint(part.Dx()), C.uint(part.Dy()), C.size_t(p.w*p.c), C.int(p.c),
+		quality, &out, &size, &message[0])
+	defer C.free(unsafe.Pointer(out))
+	if failed != 0 {
+		return nil, fmt.Errorf("encode a JPEG: %s", C.GoString(&message[0]))
+	}
+	return C.GoBytes(unsafe.Pointer(out), C.int(size)), nil
 }

@@ -4,9 +4,13 @@
 #include <setjmp.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <jpeglib.h>
 #include <jerror.h>
+
+// As padding: no warning stops the decoder.
+#define ASSAY_TOLERATE_DAMAGE INT32_MIN
 
 typedef struct {
   struct jpeg_error_mgr base; // first: libjpeg hands this address back
@@ -26,7 +30,7 @@ static void assay_fail(j_common_ptr c) {
 // A warning means that data are missing or damaged, and libjpeg would go on with a guess.
 static void assay_warned(j_common_ptr c, int level) {
   assay_errors *e = (assay_errors *)c->err;
-  if (level >= 0) return;
+  if (level >= 0 || e->padding == ASSAY_TOLERATE_DAMAGE) return;
   if (c->err->msg_code != JWRN_EXTRANEOUS_DATA || (e->skipped += c->err->msg_parm.i[0]) > e->padding) assay_fail(c);
 }
 
@@ -73,4 +77,39 @@ static long assay_decode_jpeg(const uint8_t *data, unsigned long n, uint8_t *out
   jpeg_finish_decompress(&c);
   jpeg_destroy_decompress(&c);
   return e.skipped;
+}
+
+// Encodes height rows, stride bytes apart, of 1 (grey) or 3 (BGR) channels. The caller frees *out, also after a failure.
+// Returns 0, or -1 with a message.
+static int assay_encode_jpeg(uint8_t *pixels, unsigned width, unsigned height, size_t stride, int channels, int quality,
+                             char **out, size_t *size, char *message) {
+  struct jpeg_compress_struct c;
+  assay_errors e = {.message = message};
+  strcpy(message, "out of memory");
+  FILE *file = open_memstream(out, size); // unlike jpeg_mem_dest, it leaves a valid buffer after a failure
+  if (!file) return -1;
+  memset(&c, 0, sizeof c);
+  c.err = jpeg_std_error(&e.base);
+  e.base.error_exit = assay_fail;
+  if (setjmp(e.stop)) {
+    jpeg_destroy_compress(&c);
+    fclose(file);
+    return -1;
+  }
+  jpeg_create_compress(&c);
+  jpeg_stdio_dest(&c, file);
+  c.image_width = width;
+  c.image_height = height;
+  c.input_components = channels;
+  c.in_color_space = channels == 1 ? JCS_GRAYSCALE : JCS_EXT_BGR;
+  jpeg_set_defaults(&c);
+  jpeg_set_quality(&c, quality, TRUE);
+  jpeg_start_compress(&c, TRUE);
+  while (c.next_scanline < height) {
+    JSAMPROW row = pixels + c.next_scanline * stride;
+    jpeg_write_scanlines(&c, &row, 1);
+  }
+  jpeg_finish_compress(&c);
+  jpeg_destroy_compress(&c);
+  return fclose(file) ? -1 : 0;
 }

@@ -17,6 +17,7 @@ import (
 func Versions() map[string]string {
 	v := int(C.assay_turbo_version()) // 2001005 is 2.1.5
 	return map[string]string{
+		"libpng":        libpngVersion(),
 		"opencv":        gocv.OpenCVVersion(),
 		"libjpeg-turbo": fmt.Sprintf("%d.%d.%d", v/1000000, v/1000%1000, v%1000),
 	}

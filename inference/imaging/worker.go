@@ -109,22 +109,13 @@ func decodeStored(format inspection.ImageFormat, data []byte, h Header, scale in
 	return decodeJPEG(data, padding, dst)
 }
 
-// decodePNG decodes in place with OpenCV (libpng), which is strict about the compressed data but not about what frames
+// decodePNG decodes in place with libpng, which is strict about the compressed data but not about what frames
 // it: that is checkPNG's part.
 func decodePNG(data []byte, dst *Picture) error {
 	if err := checkPNG(data); err != nil {
 		return err
 	}
-	// OpenCV leaves what it was given untouched where decoding fails half way, and may say so only by an empty Mat.
-	flags := gocv.IMReadGrayScale
-	if dst.c == 3 {
-		flags = gocv.IMReadColor
-	}
-	const ignoreOrientation = 128 // turn does it, for every format
-	if err := dst.write(func(d *gocv.Mat) error { return gocv.IMDecodeIntoMat(data, flags|ignoreOrientation, d) }); err != nil {
-		return fmt.Errorf("%w: PNG does not decode: %w", inspection.ErrImage, err)
-	}
-	return nil
+	return readPNG(data, dst.buf, dst.h, dst.c)
 }
 
 // decodePNGAsGray decodes a colour PNG and makes it grey as raw pixels are. libpng would do so in linear light where

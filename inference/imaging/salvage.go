@@ -1,0 +1,91 @@
+//go:build gocv_specific_modules
+
+package imaging
+
+import (
+	"bytes"
+	"encoding/binary"
+	"image/color"
+	"image/jpeg"
+	"image/png"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// salvage writes into dst what can be read of an image that Decode refuses. It is for people only.
+func (w *Worker) salvage(data []byte, dst *Picture) error {
+	if err := CheckEncoded(data, w.limits); err != nil {
+		return err
+	}
+	read := salvageJPEG
+	if bytes.HasPrefix(data, []byte(pngSignature)) {
+		read = salvagePNG
+	}
+	orientation := inspection.OrientationOf(data)
+	if !orientation.Turned() {
+		return read(data, dst)
+	}
+	defer w.stored.Forget()
+	if err := read(data, &w.stored); err != nil {
+		return err
+	}
+	return dst.turn(&w.stored, orientation)
+}
+
+func salvageJPEG(data []byte, dst *Picture) error {
+	if h, err := readJPEGHeader(data); err == nil {
+		if err := dst.reset(h.Width, h.Height, h.Channels); err != nil {
+			return err
+		}
+		return decodeJPEG(data, tolerateDamage, dst)
+	}
+	im, err := jpeg.Decode(bytes.NewReader(data)) // CMYK, which libjpeg does not convert
+	if err != nil {
+		return err
+	}
+	if err := dst.reset(im.Bounds().Dx(), im.Bounds().Dy(), 3); err != nil {
+		return err
+	}
+	for i := range dst.w * dst.h {
+		c, _ := color.RGBAModel.Convert(im.At(i%dst.w, i/dst.w)).(color.RGBA)
+		dst.buf[3*i], dst.buf[3*i+1], dst.buf[3*i+2] = c.B, c.G, c.R
+	}
+	return nil
+}
+
+func salvagePNG(data []byte, dst *Picture) error {
+	size, err := png.DecodeConfig(bytes.NewReader(data))
+	if err != nil {
+		return err
+	}
+	depth, colour, channels := data[24], data[25], 3
+	if colour == pngGray || colour == pngGrayAlpha {
+		channels = 1
+	}
+	if err := dst.reset(size.Width, size.Height, channels); err != nil {
+		return err
+	}
+	if depth != 16 {
+		return readPNG(data, dst.buf, dst.h, channels)
+	}
+	samples := make([]byte, 2*len(dst.buf))
+	if err := readPNG(data, samples, dst.h, channels); err != nil {
+		return err
+	}
+	stretchTo8Bits(dst.buf, samples)
+	return nil
+}
+
+// stretchTo8Bits spreads big-endian 16-bit samples from black to white: a 12-bit camera's would all be near black.
+func stretchTo8Bits(dst, samples []byte) {
+	at := func(i int) int { return int(binary.BigEndian.Uint16(samples[2*i:])) }
+	low, high := math.MaxUint16, 0
+	for i := range dst {
+		low, high = min(low, at(i)), max(high, at(i))
+	}
+	span := max(high-low, 1)
+	for i := range dst {
+		dst[i] = byte(((at(i)-low)*255 + span/2) / span) //nolint:gosec // at most 255
+	}
+}
