@@ -151,6 +151,37 @@ eval-taught: build ## Accuracy and speed of taught models; fails where a bar is 
 microbench: setup ## Run the Go benchmarks (BENCH=regexp, BENCH_COUNT=6), kept for benchstat
 	@scripts/microbench.sh
 
+.PHONY: package
+package: ## Build the Debian packages, client archives, SBOMs and checksums into build/package
+	@scripts/package.sh
+
+.PHONY: release
+release: ## Check that version, changelog and schemas agree, then build that version's packages
+	@scripts/check-release.sh
+	@VERSION=$$(cat deploy/VERSION) scripts/package.sh
+
+.PHONY: test-package
+test-package: package ## Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root
+	@scripts/test-package.sh
+
+.PHONY: test-containers
+test-containers: build ## Lint the Dockerfile and the Helm chart, and read the chart's objects with Kubernetes' own types
+	@scripts/test-containers.sh
+
+.PHONY: test-dashboard
+test-dashboard: setup ## Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
+	@scripts/setup.sh dashboard
+	@. scripts/env.sh; PATH=$$PATH:$$PWD/.tools/prometheus/usr/bin \
+	  go test -tags gocv_specific_modules,acceptance -count=1 -vet=off -timeout=60m -v -run Dashboard ./cmd/assayd
+
+.PHONY: test-clients
+test-clients: setup ## Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line
+	@scripts/test-clients.sh
+
+.PHONY: test-python
+test-python: setup ## The camera wheel on the oldest and newest protobuf: 1,000 frames while the node is killed twice
+	@scripts/test-python.sh
+
 .PHONY: clean
 clean: ## Remove what was built; .tools with its downloads stays
 	rm -rf bin build review/dist

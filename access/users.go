@@ -132,7 +132,7 @@ func (b *Registry) AddAccount(ctx context.Context, by string, who Principal, pas
 	if err := who.Validate(); err != nil {
 		return err
 	}
-	if who.Role == Camera || who.Role == MES || who.Role == Node {
+	if who.Role == Camera || who.Role == MES || who.Role == Infer || who.Role == Node {
 		return fmt.Errorf("%w: the role %s is for programs, which have a key: make one with 'assay keys create'", inspection.ErrInvalid, who.Role)
 	}
 	if utf8.RuneCountInString(password) < minPassword || len(password) > maxPassword {

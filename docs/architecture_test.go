@@ -255,6 +255,7 @@ var importRules = []importRule{
 		external: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",
 			"google.golang.org/grpc", "github.com/oklog/ulid/v2",
+			"github.com/coreos/go-systemd/v22",
 			"github.com/prometheus/client_model", // status reads the counters that /metrics shows
 		},
 	},
@@ -270,6 +271,7 @@ var importRules = []importRule{
 	},
 	// The guides. There is no code but the tests that keep them true, and those look into every package.
 	{path: "docs"},
+	{path: "deploy"}, // only the test of the Helm chart
 	{
 		path: "benchmarks",
 		internal: []string{

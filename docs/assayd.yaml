@@ -89,6 +89,8 @@ models:
   on_missing_provider: "fallback"
   # Path of libonnxruntime. Empty: $ASSAY_ONNXRUNTIME_LIB, then beside the program, then the system's loader.
   onnxruntime: ""
+  # Models that Triton and KServe clients may run on tensors, as name or name@version: [pcb-pair]. Empty: none.
+  serve: []
 
 # The products' settings.
 recipes:

@@ -23,6 +23,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 	}
 	s.Reasons, s.Warnings = n.catalog.Readiness()
+	s.Warnings = append(s.Warnings, n.served.Unready()...)
 	maps.Copy(s.Libraries, imaging.Versions())
 	for _, m := range n.engine.Models() {
 		if m.Drift != "" {

@@ -24,8 +24,8 @@ if [ -n "${BENCH_QUICK:-}" ]; then
 fi
 
 mkdir -p build/bench
-go build -o build/bench/assayd ./cmd/assayd
-GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" go build -o build/bench/assayd-unrecorded ./cmd/assayd
+go build -ldflags "$(scripts/link-flags.sh)" -o build/bench/assayd ./cmd/assayd
+GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" go build -ldflags "$(scripts/link-flags.sh)" -o build/bench/assayd-unrecorded ./cmd/assayd
 go build -o build/bench/peers ./benchmarks/cmd/peers
 
 # Debian's Python first: pytriton brings a 3.11 of its own, which the libraries of a later 3.11 do not fit.

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Builds every program of cmd/ into bin/, with the version that git gives in main.version, and lays ONNX Runtime beside
-# them: a copy of bin/ runs on any machine that has Debian's OpenCV, libjpeg-turbo and, for assay-video, FFmpeg.
+# them: a copy of bin/ runs on any machine that has the libraries named in docs/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo unversioned)}
 mkdir -p bin
-go build -o bin/ -ldflags "-X main.version=$version" ./cmd/...
+go build -o bin/ -ldflags "-X main.version=$version $(scripts/link-flags.sh)" ./cmd/...
 
 # A library of the user's own (ASSAY_ONNXRUNTIME_LIB) stays where it is: a GPU build has further files beside it.
 library=bin/$(basename "$ASSAY_ONNXRUNTIME_OWN")

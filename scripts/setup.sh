@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 # g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
-debian_packages=(libopencv-dev libjpeg-dev libpng-dev pkg-config g++ strace)
+debian_packages=(libopencv-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ strace)
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
@@ -28,6 +28,8 @@ if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
+if [ "${1:-}" = package ]; then debian_packages+=(zip); fi
+if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg); fi
 
 # SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
 onnxruntime_x64=f19a4da48c4c65e0cdccff82354482f657fa91a3455b66174195b94ca55b0e6f
@@ -100,7 +102,7 @@ install_onnxruntime() {
 # Servers for tests are unpacked, not installed: that would start them on their usual ports.
 unpack_server() {
   local name=$1 dir=$ASSAY_ROOT/.tools/$1 as_root=()
-  if [ -x "$dir/usr/sbin/$name" ] || command -v "$name" >/dev/null; then return; fi
+  if compgen -G "$dir/usr/*bin/$name" >/dev/null || command -v "$name" >/dev/null; then return; fi
   command -v apt-get >/dev/null || die "$name is needed, and this is not Debian. Put $name on PATH, then run this again."
   [ "$(id -u)" -eq 0 ] || as_root=(sudo)
   mkdir -p "$dir"
@@ -125,3 +127,4 @@ install_onnxruntime
 if [ "${1:-}" = tests ]; then unpack_server nginx; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [ "${1:-}" = brokers ]; then install_rabbitmq; fi
+if [ "${1:-}" = dashboard ]; then unpack_server prometheus; fi

@@ -25,6 +25,7 @@ import (
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/access/certs"
 	"github.com/assay-vision/assay/camera/pythontest"
+	realcatalog "github.com/assay-vision/assay/catalog"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -76,6 +77,7 @@ func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
 	}
 	g.testServer = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
+		d.Served = realcatalog.NewServed(nil, nil, nil, log)
 		d.Products = noProducts{}
 		d.Statistics = echoedSums{}
 		d.Exporter, d.Thresholds = echoLines{}, echoLines{}

@@ -41,6 +41,7 @@ var clientErrors = [...]struct {
 	{inspection.ErrInvalid, clientError{codes.InvalidArgument, http.StatusBadRequest, ""}},
 	{inspection.ErrUnknownRecipe, clientError{codes.NotFound, http.StatusNotFound, ""}},
 	{inspection.ErrUnknownModel, clientError{codes.NotFound, http.StatusNotFound, ""}},
+	{errBodyTooLarge, clientError{codes.ResourceExhausted, http.StatusRequestEntityTooLarge, ""}},
 	{errImageDiscarded, clientError{codes.NotFound, http.StatusGone, ""}},
 	{inspection.ErrNotFound, clientError{codes.NotFound, http.StatusNotFound, ""}},
 	{inspection.ErrNotReady, clientError{codes.Unavailable, http.StatusServiceUnavailable, ""}},

@@ -235,6 +235,7 @@ type Deps struct {
 	LocalPeers   Certificates // for nodes that call a plain loopback gRPC port over TLS; nil: there are none
 	Page         http.Handler // serves every path outside the API
 	Peer         Peer         // nil: other nodes send no frames
+	Served       Served       // nil: no Open Inference Protocol
 	Log          *slog.Logger
 	Registerer   prometheus.Registerer
 	Gatherer     prometheus.Gatherer // what /metrics shows

@@ -16,7 +16,7 @@ import (
 func onlyKnownHosts(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !knownHost(hosts, r.Host) {
-			writeError(w, http.StatusMisdirectedRequest, clientError{code: codes.PermissionDenied, text: fmt.Sprintf(
+			writeError(w, r, http.StatusMisdirectedRequest, clientError{code: codes.PermissionDenied, text: fmt.Sprintf(
 				"unknown host name %q: use the node's address or localhost, or add the name to listen.hosts", r.Host)})
 			return
 		}

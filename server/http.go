@@ -28,7 +28,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux := &router{srv: s, mux: http.NewServeMux()}
 	mux.HandleFunc("GET /healthz", s.handleHealthz)
 	mux.HandleFunc("GET /readyz", s.handleReadyz)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(s.deps.Gatherer, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(s.gatherer(), promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /v1/results", s.handleResults)
 	mux.HandleFunc("GET /v1/results/{id}", s.handleResult)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
@@ -38,6 +38,7 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux.HandleFunc("GET /v1/stats", s.handleStats)
 	s.routeSessions(mux)
 	s.routeQueue(mux)
+	s.routeInference(mux)
 	s.routeParts(mux)
 	s.routeAlarms(mux)
 	s.routeJobs(mux)
@@ -266,10 +267,14 @@ func (s *Server) failHTTP(w http.ResponseWriter, r *http.Request, err error) {
 	if o.http == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}
-	writeError(w, o.http, o)
+	writeError(w, r, o.http, o)
 }
 
-func writeError(w http.ResponseWriter, httpStatus int, o clientError) {
+func writeError(w http.ResponseWriter, r *http.Request, httpStatus int, o clientError) {
+	if strings.HasPrefix(r.URL.Path, "/v2") { // the Open Inference Protocol has its own form
+		writeJSON(w, httpStatus, map[string]string{"error": o.text})
+		return
+	}
 	writeJSON(w, httpStatus, struct {
 		Code    int    `json:"code"`
 		Message string `json:"message"`

@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/inspection"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
 
 // rules gives each call's required right and scope. The server does not start if a call is missing or listed twice.
@@ -25,6 +26,8 @@ var rules = ruleTable{
 		"GET /healthz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
 		"POST /v1/login", "POST /v1/logout",
+		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
+		"GET /v2/health/live", "GET /v2/health/ready",
 	},
 	{access.Inspect, ofLine}: {"/assay.v1.InspectionService/Inspect"},
 	{access.Observe, ofLine}: {
@@ -80,6 +83,14 @@ var rules = ruleTable{
 		"POST /v1/models/{name}/activate", "POST /v1/models/{name}/rollback", "DELETE /v1/models/{name}/versions/{version}",
 	},
 	{access.Peer, ofNode}: {"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel", "/assay.v1.ThresholdService/ApplyThresholds"},
+	{access.RunModels, ofNode}: {
+		"/inference.GRPCInferenceService/ServerMetadata", "/inference.GRPCInferenceService/ModelReady",
+		"/inference.GRPCInferenceService/ModelMetadata", "/inference.GRPCInferenceService/ModelConfig",
+		"/inference.GRPCInferenceService/ModelInfer", "GET /v2", "GET /v2/", "POST /v2/",
+		"GET /v2/models/{name}", "GET /v2/models/{name}/config", "GET /v2/models/{name}/ready", "POST /v2/models/{name}/infer",
+		"GET /v2/models/{name}/versions/{version}", "GET /v2/models/{name}/versions/{version}/config",
+		"GET /v2/models/{name}/versions/{version}/ready", "POST /v2/models/{name}/versions/{version}/infer",
+	},
 	{access.Maintain, ofNode}: {
 		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 		"GET /debug/pprof/", "GET /debug/pprof/profile", "GET /debug/pprof/trace",
@@ -191,6 +202,12 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 		s.metrics.refused.Inc()
 		o := toClientError(err)
 		return ctx, status.Error(o.code, o.text)
+	}
+	if call.FullMethodName == inferencepb.GRPCInferenceService_ModelInfer_FullMethodName {
+		if err := s.admitInfer(ctx); err != nil {
+			o := toClientError(err)
+			return ctx, status.Error(o.code, o.text)
+		}
 	}
 	if by.conn.anonymous() {
 		context.AfterFunc(ctx, by.conn.beginCall())

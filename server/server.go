@@ -26,6 +26,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
 	"github.com/assay-vision/assay/proto/shm"
 )
 
@@ -53,6 +54,8 @@ type Server struct {
 
 	streams  atomic.Int64 // camera streams that said Hello
 	inFlight atomic.Int64 // frames without an answer
+
+	inferCalls atomic.Int64 // see admitInfer
 
 	draining  chan struct{} // closed when Close begins
 	drainOnce sync.Once
@@ -183,6 +186,9 @@ func (s *Server) register() {
 	assayv1.RegisterConveyorServiceServer(s.grpc, &conveyorService{srv: s})
 	assayv1.RegisterAccessServiceServer(s.grpc, &accessService{srv: s})
 	assayv1.RegisterCertificateServiceServer(s.grpc, &certificateService{srv: s})
+	if s.deps.Served != nil {
+		inferencepb.RegisterGRPCInferenceServiceServer(s.grpc, &inferenceService{srv: s})
+	}
 	healthgrpc.RegisterHealthServer(s.grpc, &healthService{srv: s})
 	reflection.Register(s.grpc)
 }

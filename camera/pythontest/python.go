@@ -1,4 +1,4 @@
-// Package pythontest runs the Python camera client of docs/camera-client in tests.
+// Package pythontest runs the Python camera client of clients/python in tests.
 package pythontest
 
 import (
@@ -45,7 +45,7 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 }
 
 // Source is the client's folder.
-func Source() string { return filepath.Join(root(), "docs", "camera-client") }
+func Source() string { return filepath.Join(root(), "clients", "python") }
 
 func root() string {
 	_, here, _, _ := runtime.Caller(0)

@@ -49,6 +49,7 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object per line, for scripts")
 	usage.CheckFlags(root)
 	a.addCommands(root)
+	a.completeNames(root)
 	return root
 }
 

@@ -51,8 +51,8 @@ func find() (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%w: there is no program %s: copy bin/assay-video (Linux only, from `make build`) there, "+
-		"or set %s", inspection.ErrUnavailable, places[0], PathVariable)
+	return "", fmt.Errorf("%w: there is no program %s: install the package assay-video, "+
+		"copy bin/assay-video (Linux only, from `make build`) there, or set %s", inspection.ErrUnavailable, places[0], PathVariable)
 }
 
 // Start starts the child and waits until it is ready; ctx covers only that. The error wraps inspection.ErrUnavailable

@@ -109,7 +109,7 @@ func Progress(total int, what string) *progressbar.ProgressBar {
 // Self returns this program's path, relative if it is below the working directory.
 func Self() string {
 	program, err := os.Executable()
-	if err != nil {
+	if err != nil || os.Args[0] == "assay" { // the shell found it on PATH
 		return "assay"
 	}
 	if cwd, err := os.Getwd(); err == nil {

@@ -51,13 +51,18 @@ func (a *App) ChooseNode(cmd *cobra.Command, credential string) error {
 
 // controlSocket finds the socket of a node that runs here and lets this user be its admin.
 func controlSocket() (path string, ok bool) {
-	path = filepath.Join(cmp.Or(os.Getenv("ASSAYD_NODE__DATA_DIR"), "assay-data"), "control.sock")
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "unix", path)
-	if err != nil {
-		return "", false // a stale socket, or another user's
+	dirs := []string{"assay-data", "/var/lib/assay"} // the default, and that of the Debian package
+	if dir := os.Getenv("ASSAYD_NODE__DATA_DIR"); dir != "" {
+		dirs = []string{dir}
 	}
-	_ = conn.Close()
-	return path, true
+	for _, dir := range dirs {
+		path = filepath.Join(dir, "control.sock")
+		if conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "unix", path); err == nil {
+			_ = conn.Close()
+			return path, true
+		}
+	}
+	return "", false // a stale socket, or another user's
 }
 
 // at returns a copy of the app that calls another address.

@@ -1,0 +1,157 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// Served keeps the models of models.serve ready for tensor clients, and follows their activations.
+type Served struct {
+	engine *inference.Engine
+	repo   *models.Repository
+	log    *slog.Logger
+	slots  []*servedSlot
+
+	mu sync.Mutex // guards each slot's now
+}
+
+// servedSlot is one entry of models.serve.
+type servedSlot struct {
+	name, version string // an empty version is the active one
+	now           *servedVersion
+}
+
+// servedVersion is a loaded model, or the reason why there is none.
+type servedVersion struct {
+	ref   inspection.ModelRef
+	model *inference.Served
+	err   error
+	since time.Time
+	calls sync.WaitGroup
+}
+
+var errNotLoadedYet = errors.New("it is being loaded")
+
+// NewServed takes selectors such as "net" and "net@2". Run loads them.
+func NewServed(engine *inference.Engine, repo *models.Repository, selectors []string, log *slog.Logger) *Served {
+	s := &Served{engine: engine, repo: repo, log: log}
+	for _, selector := range selectors {
+		name, version, _ := strings.Cut(selector, "@")
+		s.slots = append(s.slots, &servedSlot{name, version, &servedVersion{err: errNotLoadedYet}})
+	}
+	return s
+}
+
+// Run loads what the selectors name, each second anew, until ctx ends. Then it frees the models.
+func (s *Served) Run(ctx context.Context) {
+	for ctx.Err() == nil && len(s.slots) > 0 {
+		for _, slot := range s.slots {
+			s.refresh(ctx, slot)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
+	for _, slot := range s.slots {
+		s.replace(slot, &servedVersion{err: inspection.ErrClosed})
+	}
+}
+
+func (s *Served) refresh(ctx context.Context, slot *servedSlot) {
+	next := &servedVersion{since: time.Now()}
+	m, err := s.repo.Get(slot.name, slot.version)
+	if err == nil {
+		next.ref = m.Ref
+	}
+	if now := slot.now; now.ref == next.ref && (now.err == nil || time.Since(now.since) < time.Minute) {
+		return
+	}
+	if err == nil {
+		next.model, err = s.engine.Serve(ctx, m)
+	}
+	if next.err = err; err != nil && ctx.Err() == nil {
+		s.log.Error("a model of models.serve is not served", "model", slot.name, "error", err)
+	}
+	s.replace(slot, next) // also after a failure: a version that was rolled back must not go on
+}
+
+func (s *Served) replace(slot *servedSlot, next *servedVersion) {
+	s.mu.Lock()
+	old := slot.now
+	slot.now = next
+	s.mu.Unlock()
+	old.calls.Wait()
+	if old.model == nil {
+		return
+	}
+	if err := old.model.Close(); err != nil {
+		s.log.Error("free model", "model", slot.name, "error", err)
+	}
+}
+
+// acquire finds a model. The caller ends with calls.Done.
+func (s *Served) acquire(name, version string) (*servedVersion, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var found *servedVersion
+	for _, slot := range s.slots {
+		fits := version == "" || version == slot.now.ref.Version
+		if slot.name == name && (slot.version == version || found == nil && fits) {
+			found = slot.now
+		}
+	}
+	selector := strings.TrimSuffix(name+"@"+version, "@")
+	if found == nil {
+		return nil, fmt.Errorf("%w: %.100q is not served: add it to models.serve in the node's configuration, and restart",
+			inspection.ErrUnknownModel, selector)
+	}
+	if found.err != nil {
+		return nil, fmt.Errorf("%w: model %s: see 'assay status' for the reason", inspection.ErrNotReady, selector)
+	}
+	found.calls.Add(1)
+	return found, nil
+}
+
+// Signature describes a model. An empty version is the active one, or else the first that is listed. The error wraps
+// inspection.ErrUnknownModel or ErrNotReady.
+func (s *Served) Signature(name, version string) (inspection.Signature, error) {
+	v, err := s.acquire(name, version)
+	if err != nil {
+		return inspection.Signature{}, err
+	}
+	defer v.calls.Done()
+	return v.model.Signature, nil
+}
+
+// Infer is inference.Engine.Infer on the model that Signature names. It also returns the version that ran.
+func (s *Served) Infer(ctx context.Context, name, version string, in []inspection.Tensor) (string, []inspection.Tensor, error) {
+	v, err := s.acquire(name, version)
+	if err != nil {
+		return "", nil, err
+	}
+	defer v.calls.Done()
+	out, err := s.engine.Infer(ctx, v.model, in)
+	return v.ref.Version, out, err
+}
+
+// Unready names each model that is not ready, with the reason.
+func (s *Served) Unready() (reasons []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, slot := range s.slots {
+		if err := slot.now.err; err != nil {
+			reasons = append(reasons, fmt.Sprintf("model %s of models.serve is not ready: %v", slot.name, err))
+		}
+	}
+	return reasons
+}

@@ -1,0 +1,27 @@
+name: assayd
+description: Assay node for automated visual inspection, with its models and ONNX Runtime
+depends:
+  - assay (= ${PACKAGE_VERSION})
+  - passwd
+  - ca-certificates
+  - libc6 (>= 2.36)
+  - libstdc++6 (>= 12)
+  - libjpeg62-turbo
+  - libpng16-16 | libpng16-16t64
+  - libtbb12
+  - liblapack3 | liblapack.so.3
+  - libblas3 | libblas.so.3
+  - zlib1g
+contents:
+  - {src: build/stage/assayd, dst: /usr/lib/assay/assayd}
+  - {src: ../lib/assay/assayd, dst: /usr/bin/assayd, type: symlink}
+  - {src: build/stage/copyright, dst: /usr/share/doc/assayd/copyright}
+  - {src: build/stage/sbom.spdx.json, dst: /usr/share/doc/assayd/sbom.spdx.json}
+  - {src: bin/libonnxruntime.so.1, dst: /usr/lib/assay/libonnxruntime.so.1}
+  - {src: docs/*.md, dst: /usr/share/doc/assayd/, file_info: {mode: 0644}}
+  - {src: deploy/debian/assayd.service, dst: /lib/systemd/system/assayd.service, file_info: {mode: 0644}}
+  - {src: deploy/debian/assay.yaml, dst: /etc/assay/assay.yaml, type: config, file_info: {mode: 0644}}
+scripts:
+  postinstall: deploy/debian/postinst
+  preremove: deploy/debian/prerm
+  postremove: deploy/debian/postrm

@@ -1,0 +1,29 @@
+image:
+  # Build it with deploy/Dockerfile, and push it to your registry.
+  repository: assay
+  # Empty: the chart's appVersion.
+  tag: ""
+
+# A Secret of yours with the entry admin.key. Empty: the chart makes one with a random key.
+existingSecret: ""
+
+# Further names under which cameras and browsers reach the node. They go into its certificate.
+hosts: []
+
+service:
+  type: ClusterIP
+
+# Use a block device. SQLite can lose results on NFS.
+storage:
+  className: ""
+  size: 100Gi
+
+# No CPU limit: throttling makes verdicts late.
+resources:
+  requests: {cpu: "2", memory: 2Gi}
+  limits: {memory: 4Gi}
+
+nodeSelector: {}
+
+# Any key of `assayd config`, such as images.budget: 80GiB.
+settings: {}

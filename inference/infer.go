@@ -1,0 +1,190 @@
+package inference
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// Served is a model that runs on tensors. It has its own session of model.onnx: that of a recipe may run a variant,
+// whose numbers are not the ones that a tensor client expects.
+type Served struct {
+	inspection.Signature
+	session Session
+	batcher *Batcher
+	turns   chan struct{} // bounds the queued samples, so that simulated frames find room in the same class
+}
+
+// smallestBatch keeps runs short. On a CPU a batch gains nothing, and a line's frame would wait for all of it.
+type smallestBatch struct{ Session }
+
+func (s smallestBatch) BatchSizes() []int { return s.Session.BatchSizes()[:1] }
+
+// Serve loads and warms a model for Infer, and checks its golden set. Close it before the engine. Errors are those of
+// Prepare.
+func (e *Engine) Serve(ctx context.Context, m *models.Model) (*Served, error) {
+	l, err := unopened(m)
+	if err != nil {
+		return nil, err
+	}
+	session, err := e.openGood(ctx, m, l, models.DefaultVariant, false, false)
+	if err != nil {
+		return nil, err
+	}
+	if session.Device() == CPU {
+		session = smallestBatch{session}
+	}
+	s := &Served{session: session, batcher: e.batcher}
+	s.turns = make(chan struct{}, 2*len(e.threads)*slices.Max(session.BatchSizes()))
+	if err := s.describe(ctx, m); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// describe runs a sample of zeros, because the shapes that a graph declares need not be the real ones.
+func (s *Served) describe(ctx context.Context, m *models.Model) error {
+	s.Model, s.MaxBatch = m.Ref, slices.Max(m.Manifest.BatchSizes)
+	trial := &tensorTask{}
+	for _, in := range m.Manifest.Inputs {
+		c, h, w := int64(in.Channels()), int64(in.Height), int64(in.Width)
+		t := inspection.Tensor{Name: in.Name, Type: inspection.TensorFP32, Shape: []int64{1, c, h, w}}
+		if in.Layout == models.NHWC {
+			t.Shape = []int64{1, h, w, c}
+		}
+		if in.Type == models.Uint8 {
+			t.Type = inspection.TensorUint8
+		}
+		s.Inputs, trial.inputs = append(s.Inputs, t), append(trial.inputs, make([]byte, t.Size()))
+	}
+	if err := s.run(ctx, trial); err != nil {
+		return err
+	}
+	for _, out := range trial.outputs {
+		if out.Open && listsFindings(m.Manifest) {
+			out.Shape = slices.Repeat([]int64{-1}, len(out.Shape))
+		}
+		if len(out.Shape) == 0 || out.Shape[0] != 1 {
+			s.MaxBatch = 0
+		}
+		s.Outputs = append(s.Outputs, inspection.Tensor{Name: out.Name, Type: inspection.TensorFP32, Shape: out.Shape})
+	}
+	if s.MaxBatch > 0 {
+		for _, t := range slices.Concat(s.Inputs, s.Outputs) {
+			t.Shape[0] = -1
+		}
+	}
+	return nil
+}
+
+// listsFindings reports whether outputs have a row for each detection. Other open axes follow from the input's size.
+func listsFindings(m models.Manifest) bool {
+	for _, axes := range m.OutputAxes() {
+		if slices.ContainsFunc(axes, func(a models.Axis) bool { return a.Empty }) {
+			return true
+		}
+	}
+	return false
+}
+
+// Close frees the model.
+func (s *Served) Close() error {
+	s.batcher.Forget(s.session)
+	return s.session.Close()
+}
+
+// Infer runs a model on tensors that fit its Signature, and returns the outputs that its manifest names, as FP32. Each
+// sample is one task of class bulk, so a line goes first. Nothing is recorded. Errors wrap inspection.ErrInvalid,
+// ErrOverloaded, ErrClosed or ctx's error; after one, a worker may still read the inputs.
+func (*Engine) Infer(ctx context.Context, s *Served, inputs []inspection.Tensor) ([]inspection.Tensor, error) {
+	if err := s.Check(inputs); err != nil {
+		return nil, err
+	}
+	tasks := make([]tensorTask, inputs[0].Shape[0])
+	for _, want := range s.Inputs {
+		in, _ := inspection.FindTensor(inputs, want.Name)
+		if len(in.Data) != in.Size() {
+			return nil, fmt.Errorf("%w: input %q has %d bytes: %s %v needs %d",
+				inspection.ErrInvalid, in.Name, len(in.Data), in.Type, in.Shape, in.Size())
+		}
+		for i, n := 0, len(in.Data)/len(tasks); i < len(tasks); i++ {
+			tasks[i].inputs = append(tasks[i].inputs, in.Data[i*n:(i+1)*n])
+		}
+	}
+	all, ctx := errgroup.WithContext(ctx)
+	for i := range tasks {
+		all.Go(func() error { return inspection.Guard(func() error { return s.run(ctx, &tasks[i]) }) })
+	}
+	if err := all.Wait(); err != nil {
+		return nil, err
+	}
+	return s.stack(tasks)
+}
+
+// stack joins the outputs of samples along the batch axis.
+func (s *Served) stack(tasks []tensorTask) ([]inspection.Tensor, error) {
+	outputs := slices.Clone(s.Outputs)
+	for k := range outputs {
+		out := &outputs[k]
+		if out.Shape = slices.Clone(tasks[0].outputs[k].Shape); s.MaxBatch > 0 {
+			out.Shape[0] = int64(len(tasks))
+		}
+		out.Data = make([]byte, 0, out.Size())
+		for _, task := range tasks {
+			if !slices.Equal(task.outputs[k].Shape, tasks[0].outputs[k].Shape) {
+				return nil, fmt.Errorf("%w: output %q differs in size between samples: send them one by one", inspection.ErrInvalid, out.Name)
+			}
+			out.Data, _ = binary.Append(out.Data, binary.LittleEndian, task.outputs[k].Data) // floats cannot fail
+		}
+	}
+	return outputs, nil
+}
+
+func (s *Served) run(ctx context.Context, task *tensorTask) error {
+	select {
+	case s.turns <- struct{}{}:
+		defer func() { <-s.turns }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	task.batched = slices.Max(s.session.BatchSizes()) > 1
+	return s.batcher.Do(ctx, s.session, Order{Class: inspection.ClassBulk}, task)
+}
+
+// tensorTask is one sample of Infer.
+type tensorTask struct {
+	inputs  [][]byte // in the manifest's order
+	batched bool     // the first axis of each output is the batch
+	outputs []decode.Output
+}
+
+func (t *tensorTask) Fill(_ int, slots [][]byte) error {
+	for i, slot := range slots {
+		copy(slot, t.inputs[i])
+	}
+	return nil
+}
+
+func (t *tensorTask) Read(outs []decode.Output, at int, _, _ time.Time) error {
+	for _, out := range outs {
+		out.Shape = slices.Clone(out.Shape)
+		if t.batched {
+			n := len(out.Data) / int(out.Shape[0])
+			out.Shape[0], out.Data = 1, out.Data[at*n:(at+1)*n]
+		}
+		out.Data = slices.Clone(out.Data)
+		t.outputs = append(t.outputs, out)
+	}
+	return nil
+}
+
+func (*tensorTask) Release() {}

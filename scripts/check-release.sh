@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Fails unless deploy/VERSION, the changelog, the database schemas and the other version numbers agree.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+version=$(cat deploy/VERSION) status=0
+refuse() { echo "release: $*" >&2; status=1; }
+schema() { printf '%s\n' "store/migrations/$1"/*.sql | sed -En '$s|.*/0*([0-9]+)_.*|\1|p'; }
+
+notes=$(awk '/^## / { n++ } n == 1' CHANGELOG.md)
+[[ ${notes%%$'\n'*} =~ ^"## $version - "[0-9]{4}-[0-9]{2}-[0-9]{2}$ ]] ||
+  refuse "CHANGELOG.md begins with '${notes%%$'\n'*}'. Make that '## $version - $(date +%F)', or raise deploy/VERSION."
+schemas="Database schema: SQLite $(schema sqlite), PostgreSQL $(schema postgres)."
+grep -qxF "$schemas" <<<"$notes" || refuse "the release's notes do not state its schemas. Write this line there: $schemas"
+while IFS='|' read -r file line; do
+  grep -qxF "$line" "$file" || refuse "$file has another version. Write there: $line"
+done <<LINES
+deploy/helm/assay/Chart.yaml|version: $version
+deploy/helm/assay/Chart.yaml|appVersion: "$version"
+clients/python/assay_camera/__init__.py|__version__ = "$version"
+LINES
+[ -z "$(git status --porcelain)" ] || refuse "there are uncommitted changes. Commit them."
+if tagged=$(git rev-parse -q --verify "v$version^{commit}") && [ "$tagged" != "$(git rev-parse HEAD)" ]; then
+  refuse "v$version is another commit. Raise deploy/VERSION."
+fi
+# A database that has run a migration never runs it again.
+if last=$(git describe --tags --abbrev=0 --match 'v*' HEAD^ 2>/dev/null); then
+  edited=$(git diff --name-only --diff-filter=a "$last" -- store/migrations)
+  [ -z "$edited" ] || refuse "migrations of $last were changed: $edited. Restore them, and add a new one."
+fi
+[ $status -ne 0 ] || echo "release: $version is consistent. $schemas"
+exit $status

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Runs a pinned Go program, building it into .tools first where it is missing. These are built apart from
+# tools/go.mod: their hundreds of modules would decide the versions of the generators' ones.
+#
+#     go-tool.sh PACKAGE VERSION ARGUMENTS...
+set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/env.sh"
+package=$1 version=$2 name=${1##*/}
+
+dir=$ASSAY_ROOT/.tools/$name/$version
+if [ ! -x "$dir/$name" ]; then
+  echo "setup: building $name $version into .tools (once, 2 to 4 minutes)" >&2
+  mkdir -p "$dir"
+  work=$(mktemp -d "$dir/.part.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  GOFLAGS= GOBIN="$work" go install "$package@v$version"
+  mv -f "$work/$name" "$dir/$name"
+fi
+"$dir/$name" "${@:3}"

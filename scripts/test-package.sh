@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# Installs build/package into fresh Debian roots, boots them under systemd, and runs deploy/debian/lifecycle-test.sh.
+# DEBIAN=12 tests one release only.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+die() { echo "test-package: $*" >&2; exit 1; }
+[ "$(id -u)" -eq 0 ] || die "debootstrap and systemd-nspawn need root. Run it with sudo."
+scripts/setup.sh test-package
+(cd build/package && sha256sum --check --quiet SHA256SUMS)
+
+work=$(mktemp -d /var/tmp/assay-package.XXXXXX) booted=
+power_off() { [ -z "$booted" ] || { kill "$booted"; wait "$booted"; } || true; booted=; }
+finish() {
+  [ $? -eq 0 ] || tail -n 20 "$work/log"
+  power_off
+  rm -rf --one-file-system "$work"
+}
+trap finish EXIT
+clean_env=(env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive)
+in_root() { "${clean_env[@]}" ${http_proxy:+"http_proxy=$http_proxy"} chroot "$root" sh -ec "$*"; }
+
+fresh_root() { # SUITE
+  local image=.tools/debian/$1.tar
+  if [ ! -f "$image" ]; then
+    mkdir -p .tools/debian
+    debootstrap --variant=minbase "$1" "$root" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >>"$work/log"
+    tar -C "$root" -cf "$image.part" . && mv "$image.part" "$image"
+  else
+    mkdir "$root" && tar -C "$root" -xpf "$image"
+  fi
+  cp /etc/hosts /etc/resolv.conf "$root/etc/"
+  echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/throw-away"
+  mkdir "$root/packages"
+  cp build/package/*.deb deploy/debian/lifecycle-test.sh "$root/packages/"
+}
+
+install_as_the_dockerfile_does() {
+  local before added
+  before=$(in_root dpkg-query -W | wc -l)
+  in_root "$(sed -z 's/\\\n//g' deploy/Dockerfile | sed -n 's/^RUN //p')" >>"$work/log" 2>&1
+  added=$(($(in_root dpkg-query -W | wc -l) - before))
+  echo "packages that apt added, ours included: $added (at most 20)"
+  [ "$added" -le 20 ] || die "too many packages"
+  in_root assayd --version
+  in_root 'dpkg --purge assayd assay; userdel assay; rm -r /var/lib/assay /etc/assay' >>"$work/log" 2>&1
+}
+
+boot() {
+  systemd-nspawn --quiet --boot --private-network --register=no --keep-unit --console=passive -D "$root" >>"$work/log" 2>&1 &
+  booted=$!
+  for _ in $(seq 300); do
+    init=$(pgrep -x -P "$booted" systemd) && [ -S "/proc/$init/root/run/systemd/private" ] && return
+    kill -0 "$booted" || break
+    sleep 1
+  done
+  die "systemd did not start in $root"
+}
+
+suites=([12]=bookworm [13]=trixie)
+for release in ${DEBIAN:-12 13}; do
+  echo "== Debian $release"
+  root=$work/debian$release
+  fresh_root "${suites[release]}"
+  install_as_the_dockerfile_does
+  # The booted root has no network. FFmpeg is only fetched here, so that the node is tested without it.
+  in_root "apt-get update; apt-get install -y --no-install-recommends systemd
+    apt-get install -dy --no-install-recommends /packages/assay_*.deb /packages/assay-video_*deb${release}_*.deb" >>"$work/log" 2>&1
+  ffmpeg -v error -f lavfi -i testsrc=size=640x640:rate=5:duration=1 -pix_fmt yuv420p "$root/packages/clip.mp4"
+  boot
+  "${clean_env[@]}" nsenter --all --target "$init" bash /packages/lifecycle-test.sh "$release"
+  power_off
+done
+echo "test-package: passed in $SECONDS s"

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Prints the Python of a virtual environment in .tools that has these requirements, making it first where it is missing.
+set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/env.sh"
+home=$ASSAY_ROOT/.tools/venv/$(echo "$(python3 --version) $*" | sha256sum | cut -c1-16)
+if [ ! -e "$home/installed" ]; then
+  echo "setup: installing $* into .tools (once)" >&2
+  python3 -m venv --clear "$home"
+  "$home/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile --prefer-binary "$@" >&2
+  touch "$home/installed"
+fi
+echo "$home/bin/python"

@@ -1,0 +1,120 @@
+// Package oip converts the Open Inference Protocol (KServe v2), in its gRPC and REST forms, to and from tensors. Shapes
+// and lengths are checked before memory is allocated for them. Errors wrap inspection.ErrInvalid. It does no I/O.
+package oip
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// Request is an inference request whose inputs fit the model's signature.
+type Request struct {
+	ID      string
+	Inputs  []inspection.Tensor
+	outputs []wantedOutput
+}
+
+type wantedOutput struct {
+	name   string
+	binary bool // REST only
+}
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", inspection.ErrInvalid, fmt.Sprintf(format, args...))
+}
+
+// Ignoring one of these would give an answer to another question.
+var errExtension = invalid("classification, sequences and shared memory are not supported: send and ask for plain tensors")
+
+func usesExtension(p map[string]*inferencepb.InferParameter) bool {
+	return p["classification"] != nil || p["shared_memory_region"] != nil || p["sequence_id"] != nil
+}
+
+// check holds names and shapes against the signature. A request that names no output gets all.
+func (r *Request) check(s inspection.Signature, binary bool) error {
+	for i, want := range r.outputs {
+		_, known := inspection.FindTensor(s.Outputs, want.name)
+		if !known || slices.ContainsFunc(r.outputs[:i], func(o wantedOutput) bool { return o.name == want.name }) {
+			return invalid("output %.100q is unknown or named twice: see the model's metadata", want.name)
+		}
+	}
+	if len(r.outputs) == 0 {
+		for _, out := range s.Outputs {
+			r.outputs = append(r.outputs, wantedOutput{out.Name, binary})
+		}
+	}
+	return s.Check(r.Inputs)
+}
+
+// FromGRPC reads a request for a model. Raw inputs are not copied.
+func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request, error) {
+	r, extended := Request{ID: m.GetId()}, usesExtension(m.GetParameters())
+	for _, in := range m.GetInputs() {
+		r.Inputs = append(r.Inputs, inspection.Tensor{Name: in.GetName(), Type: in.GetDatatype(), Shape: in.GetShape()})
+		extended = extended || usesExtension(in.GetParameters())
+	}
+	for _, out := range m.GetOutputs() {
+		r.outputs = append(r.outputs, wantedOutput{name: out.GetName()})
+		extended = extended || usesExtension(out.GetParameters())
+	}
+	if extended {
+		return r, errExtension
+	}
+	if err := r.check(s, true); err != nil {
+		return r, err
+	}
+	raw := m.GetRawInputContents()
+	for i := range r.Inputs {
+		in, contents := &r.Inputs[i], m.GetInputs()[i].GetContents()
+		switch {
+		case len(raw) == 0:
+			in.Data = typedContents(*in, contents)
+		case len(raw) != len(r.Inputs) || len(contents.GetUintContents())+len(contents.GetFp32Contents()) > 0:
+			return r, invalid("raw_input_contents does not match the inputs: give one for each input, and no contents")
+		default:
+			in.Data = raw[i]
+		}
+		if len(in.Data) != in.Size() {
+			return r, errData(*in)
+		}
+	}
+	return r, nil
+}
+
+func errData(t inspection.Tensor) error {
+	return invalid("the data of input %q is not %s %v: send one value of that type for each element, %d bytes if binary",
+		t.Name, t.Type, t.Shape, t.Size())
+}
+
+// typedContents returns nil unless the values fit t.
+func typedContents(t inspection.Tensor, c *inferencepb.InferTensorContents) (data []byte) {
+	floats, uints := c.GetFp32Contents(), c.GetUintContents()
+	if t.Type == inspection.TensorFP32 && 4*len(floats) == t.Size() {
+		data, _ = binary.Append(nil, binary.LittleEndian, floats) // floats cannot fail
+	}
+	if t.Type == inspection.TensorUint8 && len(uints) == t.Size() && slices.Max(uints) <= math.MaxUint8 {
+		data = make([]byte, len(uints))
+		for i, v := range uints {
+			data[i] = byte(v) //nolint:gosec // checked above
+		}
+	}
+	return data
+}
+
+// Response returns the outputs that were asked for, in that order.
+func (r Request) Response(model, version string, outputs []inspection.Tensor) (*inferencepb.ModelInferResponse, error) {
+	m := &inferencepb.ModelInferResponse{ModelName: model, ModelVersion: version, Id: r.ID}
+	for _, want := range r.outputs {
+		out, ok := inspection.FindTensor(outputs, want.name)
+		if !ok {
+			return nil, invalid("version %s, which has just become active, has no output %q: see its metadata", version, want.name)
+		}
+		m.Outputs, m.RawOutputContents = append(m.Outputs, describe(out)...), append(m.RawOutputContents, out.Data)
+	}
+	return m, nil
+}

@@ -1,0 +1,157 @@
+package oip
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"math"
+	"strconv"
+
+	"github.com/assay-vision/assay/inspection"
+	inferencepb "github.com/assay-vision/assay/proto/inference"
+)
+
+// HeaderLength is the HTTP header that gives the length of the JSON before binary tensors.
+const HeaderLength = "Inference-Header-Content-Length"
+
+// shortList decodes a JSON array in bounded memory. What it cuts off is more than any model takes, so the rest is
+// refused too.
+type shortList[T any] []T
+
+func (l *shortList[T]) UnmarshalJSON(text []byte) error {
+	var items [32]*T
+	err := json.Unmarshal(text, &items)
+	*l = nil
+	for _, item := range items {
+		if item != nil {
+			*l = append(*l, *item)
+		}
+	}
+	return err
+}
+
+type restParameters struct {
+	Size           *int            `json:"binary_data_size"`
+	Binary         *bool           `json:"binary_data"`
+	AllBinary      bool            `json:"binary_data_output"`
+	Classification json.RawMessage `json:"classification"`
+	SharedMemory   json.RawMessage `json:"shared_memory_region"`
+	Sequence       json.RawMessage `json:"sequence_id"`
+}
+
+func (p restParameters) usesExtension() bool {
+	return p.Classification != nil || p.SharedMemory != nil || p.Sequence != nil
+}
+
+type restTensor struct {
+	Name, Datatype string
+	Shape          shortList[int64]
+	Parameters     restParameters
+	Data           json.RawMessage
+}
+
+type restRequest struct {
+	ID              string
+	Parameters      restParameters
+	Inputs, Outputs shortList[restTensor]
+}
+
+// FromREST reads a request's body. headerLength is the value of HeaderLength, or empty. Binary inputs are not copied.
+func FromREST(body []byte, headerLength string, s inspection.Signature) (Request, error) {
+	var rest []byte
+	if headerLength != "" {
+		n, err := strconv.Atoi(headerLength)
+		if err != nil || n < 1 || n > len(body) {
+			return Request{}, invalid("%s is %.20q: give the length of the JSON, 1 to %d", HeaderLength, headerLength, len(body))
+		}
+		body, rest = body[:n], body[n:]
+	}
+	var m restRequest
+	if err := json.Unmarshal(body, &m); err != nil {
+		return Request{}, invalid("the body is no inference request (%.200v): send uncompressed JSON with inputs", err)
+	}
+	r, err := m.header(s)
+	if err != nil {
+		return r, err
+	}
+	for i := range r.Inputs {
+		in, size := &r.Inputs[i], m.Inputs[i].Parameters.Size
+		if size == nil {
+			in.Data = parseNumbers(*in, m.Inputs[i].Data)
+		} else if *size == in.Size() && *size <= len(rest) {
+			in.Data, rest = rest[:*size], rest[*size:]
+		}
+		if len(in.Data) != in.Size() {
+			return r, errData(*in)
+		}
+	}
+	if len(rest) > 0 {
+		return r, invalid("%d bytes follow the last input: check each binary_data_size", len(rest))
+	}
+	return r, nil
+}
+
+// header returns the request without its data.
+func (m restRequest) header(s inspection.Signature) (Request, error) {
+	r, extended := Request{ID: m.ID}, m.Parameters.usesExtension()
+	for _, in := range m.Inputs {
+		r.Inputs = append(r.Inputs, inspection.Tensor{Name: in.Name, Type: in.Datatype, Shape: in.Shape})
+		extended = extended || in.Parameters.usesExtension()
+	}
+	for _, out := range m.Outputs {
+		want := wantedOutput{out.Name, m.Parameters.AllBinary}
+		if out.Parameters.Binary != nil {
+			want.binary = *out.Parameters.Binary
+		}
+		r.outputs, extended = append(r.outputs, want), extended || out.Parameters.usesExtension()
+	}
+	if extended {
+		return r, errExtension
+	}
+	err := r.check(s, m.Parameters.AllBinary)
+	return r, err
+}
+
+// parseNumbers reads valid JSON, a flat or nested array, in row-major order. It returns nil for a value that is not of
+// t's type, and for one too many.
+func parseNumbers(t inspection.Tensor, text []byte) (data []byte) {
+	size := t.Size()
+	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || r == ',' || r == '[' || r == ']' }) {
+		v, err := strconv.ParseFloat(string(word), 32)
+		switch {
+		case err != nil || len(data) == size:
+			return nil
+		case t.Type == inspection.TensorFP32:
+			data = binary.LittleEndian.AppendUint32(data, math.Float32bits(float32(v)))
+		case v < 0 || v > math.MaxUint8 || v != math.Trunc(v):
+			return nil
+		default:
+			data = append(data, byte(v))
+		}
+	}
+	return data
+}
+
+// ToREST encodes what Response returned: the JSON, and the binary tensors that follow it.
+func (r Request) ToREST(m *inferencepb.ModelInferResponse) (header []byte, tensors [][]byte, _ error) {
+	var outputs []map[string]any
+	for i, out := range m.GetOutputs() {
+		raw := m.GetRawOutputContents()[i]
+		o := map[string]any{"name": out.GetName(), "datatype": out.GetDatatype(), "shape": out.GetShape()}
+		if r.outputs[i].binary {
+			o["parameters"], tensors = map[string]int{"binary_data_size": len(raw)}, append(tensors, raw)
+		} else {
+			values := make([]float32, len(raw)/4)
+			_, _ = binary.Decode(raw, binary.LittleEndian, values) // the lengths agree
+			o["data"] = values
+		}
+		outputs = append(outputs, o)
+	}
+	header, err := json.Marshal(map[string]any{
+		"model_name": m.GetModelName(), "model_version": m.GetModelVersion(), "id": m.GetId(), "outputs": outputs,
+	})
+	if err != nil {
+		return nil, nil, invalid("an output holds NaN or infinity, which JSON cannot carry: ask for binary_data")
+	}
+	return header, tensors, nil
+}
