@@ -104,16 +104,30 @@ func (s *Station) find(match func(*request) bool) *request {
 // So a part that comes again does not pass on its old verdict.
 func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part, error) {
 	s.mu.Lock()
-	faulted := slices.ContainsFunc(s.gaps, func(e inspection.Entry) bool { return e.Drop.Serial == serial })
-	pending := s.find(func(r *request) bool {
-		return r.serial == serial && (r.closed.IsZero() || s.inFlight[r] > 0)
-	})
+	gaps := slices.Clone(s.gaps)
+	var newest *request
+	if r := s.find(func(r *request) bool { return r.serial == serial }); r != nil {
+		newest = new(*r)
+	}
 	s.mu.Unlock()
 	p, err := s.store.LatestRun(ctx, s.name.Line, s.name.Station, serial)
-	if faulted || pending != nil && pending.runID != p.RunID {
-		p.InDoubt = cmp.Or(p.InDoubt, "the outcome of a request for this part is not recorded yet: ask again")
+	faulted := slices.ContainsFunc(gaps, func(e inspection.Entry) bool {
+		return e.Drop.Serial == serial || e.Drop.RunID == p.RunID // the serial may have been bound later
+	})
+	if faulted || newest != nil && !s.covers(&p, newest) {
+		p.InDoubt = cmp.Or(p.InDoubt, "the outcome of a request for this part is not recorded yet: ask again, or inspect the part again")
 	}
 	return p, err
+}
+
+// covers reports whether a run has all images of a request, or was taken after it. An image may be unrecorded although
+// it is not in flight: the node may have refused it, or its stream may have ended.
+func (s *Station) covers(p *inspection.Part, r *request) bool {
+	if p.RunID == r.runID {
+		return p.Frames() >= r.frames
+	}
+	taken, _ := p.Order.Began()
+	return !r.closed.IsZero() && taken > s.store.CaptureTime(inspection.Capture{Received: r.closed}).Taken
 }
 
 // step runs one transition of the sequencer under mu, and acts on its outcome.

@@ -243,3 +243,68 @@ func TestWhichFramesARequestTakes(t *testing.T) {
 		}
 	})
 }
+
+// Nobody watches these requests, as after a text connection has ended.
+func TestTheInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
+	onLine(t, func(l line) {
+		arm := func(serial string) {
+			time.Sleep(time.Second)
+			_, err := l.Station.Arm(serial, 0)
+			l.must(err)
+		}
+		arm("A")
+		l.Trigger(pass)
+		arm("A")
+		l.DiskFull.Store(true)
+		_ = l.Deliver(l.Capture(), fail)
+		l.DiskFull.Store(false)
+		time.Sleep(time.Hour)
+		l.wantStopped("A")
+
+		byHand := l.Capture()
+		byHand.Frame.Serial, byHand.Frame.RunID = "A", "own"
+		l.must(l.Deliver(byHand, pass))
+		if p, err := l.Station.LatestRun(l.t.Context(), "A"); err != nil || p.InDoubt != "" {
+			l.t.Fatalf("a later run is in doubt: %q, %v", p.InDoubt, err)
+		}
+
+		arm("B")
+		side, top, recipe := l.Capture(), l.Capture(), &inspection.Recipe{Views: []string{"top"}}
+		side.Recipe, side.Frame.View, top.Recipe, top.Frame.View = recipe, "side", recipe, "top"
+		l.Station.Assign(l.t.Context(), &side)
+		l.must(l.Deliver(top, pass))
+		l.wantStopped("B")
+	})
+}
+
+func TestAnUnrecordedFaultStopsAPartWhoseSerialWasBound(t *testing.T) {
+	onLine(t, func(l line) {
+		l.arm("")
+		_, err := l.SetSerial(l.t.Context(), l.Trigger(pass), "A")
+		l.must(err)
+		l.DiskFull.Store(true)
+		_ = l.Deliver(l.Capture(), fail)
+		l.wantStopped("A")
+	})
+}
+
+func TestAnOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
+	onLine(t, func(l line) {
+		ctx, a := l.t.Context(), l.arm("A")
+		id := l.Trigger(pass) // a false trigger
+		l.Trigger(fail)       // the part itself
+		gap, err := l.Get(ctx, inspection.FrameKey{Line: "l", Station: "s", Camera: "arming", Session: a().RunID, Seq: 1}.ID())
+		l.must(err)
+		good := inspection.Disposition{ID: "1", Kind: inspection.JudgedGood, Operator: "Li"}
+		if _, err := l.DisposePart(ctx, id, good); !errors.Is(err, inspection.ErrRefused) {
+			l.t.Errorf("got %v, want a refusal", err)
+		}
+		good.Bulk = "b"
+		if out, err := l.DisposeBulk(ctx, good, []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}}); err != nil || len(out.Skipped) != 1 {
+			l.t.Errorf("got %+v, %v, want the fault skipped", out, err)
+		}
+		l.want(a(), undetermined)
+		l.Decide(id, inspection.JudgedBad)
+		l.want(a(), fail)
+	})
+}

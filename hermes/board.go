@@ -13,12 +13,15 @@ const (
 	Absent   Place = "absent"   // of a hop: upstream does not offer it now
 )
 
-// Board is what a lane must remember over a restart. It holds no verdict: the node is always asked again.
+// Board is what a lane must remember over a restart. No offer rests on it: the node is always asked again.
 type Board struct {
 	Available Message   `json:"available"` // as upstream sent it
 	Place     Place     `json:"place"`
 	RunID     string    `json:"run_id"` // of its inspection; empty: none has begun
 	Seen      time.Time `json:"seen"`   // when it was last known to be in place
+	// Flagged keeps a run that is FAIL or REVIEW through any outage. New images could pass a board that nobody
+	// repaired.
+	Flagged bool `json:"flagged,omitempty"`
 }
 
 // visit is one stay of a board. A board that comes again has a new one, and so never passes on an old verdict.
@@ -89,6 +92,9 @@ func (l *Lane) Answer(a Answer) {
 	if a.Reason != WaitNoAnswer || !v.node.whollyFailed() {
 		v.node = a.Ruling
 	}
+	if a.Reason != WaitNoAnswer {
+		v.Flagged = a.Quality == Failed || a.Reason == WaitReview
+	}
 	v.RunID, l.out.confirmed = a.RunID, a.Confirm
 }
 
@@ -140,7 +146,7 @@ func (l *Lane) at(p Place) bool { return l.board != nil && l.board.Place == p }
 // arrive puts the board in place, with no verdict until the node answers.
 func (l *Lane) arrive() {
 	v := l.board
-	if away := l.now.Sub(v.Seen); away < 0 || away >= l.cfg.Resume {
+	if away := l.now.Sub(v.Seen); !v.Flagged && (away < 0 || away >= l.cfg.Resume) {
 		v.RunID = ""
 	}
 	v.Place, v.Seen, v.arrived, v.undecided, v.inspection = InPlace, l.now, l.now, l.now, l.next()
@@ -150,7 +156,7 @@ func (l *Lane) arrive() {
 
 func (l *Lane) restore(b Board) {
 	l.board = &visit{Board: b, arrived: l.now}
-	if b.Place == Leaving { // it may be gone, so only a new image counts
+	if b.Place == Leaving && !b.Flagged { // it may be gone, so only a new image counts
 		l.board.RunID = ""
 	}
 	switch {

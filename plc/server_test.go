@@ -214,3 +214,11 @@ func FuzzCommands(f *testing.F) {
 		}
 	})
 }
+
+func TestAWebPageCannotArmAStation(t *testing.T) {
+	say, conn := start(t, "127.0.0.1", DefaultTemplates()).dial()
+	say("POST / HTTP/1.1\r\nHost: node\r\n\r\nTRIG A\n")
+	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
+		t.Error("the text port serves an HTTP request")
+	}
+}

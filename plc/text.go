@@ -70,6 +70,10 @@ func (c *session) serve(ctx context.Context) {
 	lines.Buffer(nil, maxLine)
 	lines.Split(splitLines)
 	for lines.Scan() {
+		// any web page on an allowed host could send commands as the body
+		if strings.HasPrefix(lines.Text(), "POST /") {
+			return
+		}
 		verb, serial, err := parseCommand(lines.Text())
 		switch verb {
 		case "TRIG":

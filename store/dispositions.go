@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -119,6 +120,9 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
 	for _, d := range dispositions {
+		if passesArmingFault(r, d) {
+			return fmt.Errorf("%w: the images of this part are missing or may show another part: inspect it again", inspection.ErrRefused)
+		}
 		if d.At.IsZero() {
 			d.At = now
 		}
@@ -145,6 +149,14 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 	}
 	// A confirmed FAIL is a new state of the part too: a decision made before it must be stale.
 	return t.changePart(r.part, r.Revision, func(*partRow) {})
+}
+
+// passesArmingFault reports whether d would clear the gap that records a fault at an armed station. The operator may be
+// looking at the neighbour's image, and cannot tell.
+func passesArmingFault(r *row, d inspection.Disposition) bool {
+	return d.Kind == inspection.JudgedGood && slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
+		return j.Reason == inspection.ReasonSourceGap && strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
+	})
 }
 
 // insertDisposition writes one disposition. The caller must call updateEffective.
