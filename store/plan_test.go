@@ -223,14 +223,14 @@ func TestDSNReachesEveryConnection(t *testing.T) {
 
 // TestInsertsAreCheap: the two statements that every frame takes build no table of their own, as a CHECK of a word
 // against a list would make them, and enter a row in no more trees than these. Of the partial indexes a PASS enters
-// only its own.
+// only its own, and no new row enters results_held or results_reviewed.
 func TestInsertsAreCheap(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	for query, trees := range map[string]int{insertResult: 14, insertJudgement: 1} {
+	for query, trees := range map[string]int{insertResult: 16, insertJudgement: 1} {
 		rows, err := s.queryPool.db.QueryContext(t.Context(), "EXPLAIN "+query, make([]any, strings.Count(query, "?"))...)
 		if err != nil {
 			t.Fatal(err)

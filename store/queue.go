@@ -27,18 +27,28 @@ func (t *tx) syncQueue(p *partRow) error {
 		moving = "r.open = 1"
 	}
 	from, args := p.frames()
-	frames, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n FROM "+from+" AND "+rowByRow(moving), args...)
-	if err != nil {
-		return fmt.Errorf("read the frames of a superseded run: %w", err)
-	}
-	for _, n := range frames {
-		revision, err := t.nextRevision()
+	from += " AND " + rowByRow(moving)
+	most := p.Frames() // saves the usual case a read, for which all nodes would wait
+	if left == was {
+		count, err := readAll(t.ctx, t, scanValue[int], "SELECT count(*) FROM "+from, args...)
 		if err != nil {
-			return err
+			return fmt.Errorf("count the frames of a superseded run: %w", err)
 		}
-		if _, err := t.exec("UPDATE results SET open = ?2, superseded = ?3, revision = ?4 WHERE n = ?1", n, !left, left, int64(revision)); err != nil {
-			return fmt.Errorf("write a frame of a superseded run: %w", err)
-		}
+		most = count[0]
+	}
+	if most == 0 {
+		return nil
+	}
+	first, err := t.nextRevision()
+	if err != nil {
+		return err
+	}
+	t.revision += uint64(most - 1)
+	sel := selection{args: args}
+	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + sel.arg(int64(first-1)) +
+		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
+	if _, err := t.exec(update, sel.args...); err != nil {
+		return fmt.Errorf("write the frames of a superseded run: %w", err)
 	}
 	return nil
 }

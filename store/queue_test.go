@@ -122,7 +122,7 @@ func TestQueueHeldResults(t *testing.T) {
 func TestQueueDropsSupersededRuns(t *testing.T) {
 	onTwoNodes(t, func(t *testing.T, a, b *store.Store) {
 		queue := inspection.Query{Open: true}
-		record(t, a, frameOfRun(1, "A", "1", inspection.Fail))
+		record(t, a, frameOfRun(1, "A", "1", inspection.Fail), frameOfRun(2, "A", "1", inspection.Fail))
 		cursor, _, err := b.Changes(t.Context(), "", queue, nil)
 		noError(t, err)
 		record(t, a, frameOfRun(100, "A", "2", inspection.Pass))
@@ -132,7 +132,7 @@ func TestQueueDropsSupersededRuns(t *testing.T) {
 			changed = append(changed, r)
 			return nil
 		})
-		if err != nil || len(changed) != 1 || !changed[0].Superseded || changed[0].Effective.Verdict != inspection.Fail {
+		if err != nil || len(changed) != 2 || changed[0].Revision == changed[1].Revision || !changed[0].Superseded || changed[0].Effective.Verdict != inspection.Fail {
 			t.Fatalf("got %+v, %v; want the first run, superseded and still FAIL", changed, err)
 		}
 		decideFrame(t, a, 1, inspection.JudgedBad, "")
@@ -144,7 +144,7 @@ func TestQueueDropsSupersededRuns(t *testing.T) {
 		late := frameOfRun(200, "A", "1", inspection.Fail) // now the first run decides again
 		late.Frame.View = "bottom"
 		record(t, a, late)
-		wantListed(t, b, queue, 1, 200)
+		wantListed(t, b, queue, 1, 2, 200)
 	})
 }
 
