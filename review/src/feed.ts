@@ -118,7 +118,8 @@ export class Feed {
 
   /** Reads the next page. */
   async more(): Promise<void> {
-    if (this.queue.more && !this.overtaking) await this.load(this.cursor, b => !this.find(b.id), page => { this.queue = queues.append(this.queue, page) })
+    const isNews = (b: Board) => this.find(b.id)?.result.revision !== b.result.revision
+    if (this.queue.more && !this.overtaking) await this.load(this.cursor, isNews, page => { this.queue = queues.append(this.queue, page) })
   }
 
   /** Reads pages until one has a wanted result. A later call cancels an earlier one. */

@@ -32,9 +32,11 @@ export function refresh(q: Queue, page: Page, keep: (b: Board) => boolean): Queu
 /** Puts what has arrived where it belongs by age. */
 export const accept = (q: Queue): Queue => ({ ...q, boards: merged(q, q.arrived), arrived: [] })
 
-/** Adds the boards behind the last one. */
-export const append = (q: Queue, page: Page): Queue =>
-  ({ ...q, boards: merged(q, page.boards), arrived: q.arrived.filter(a => page.boards.every(b => b.id !== a.id)), more: page.more })
+/** Adds a later page. Known results take its state: a decision may have been undone while no events came. */
+export function append(q: Queue, page: Page): Queue {
+  const fresh = new Map(page.boards.map(b => [b.id, b]))
+  return { ...q, boards: merged(q, page.boards).map(b => fresh.get(b.id) ?? b), arrived: q.arrived.filter(a => !fresh.has(a.id)), more: page.more }
+}
 
 /** Puts one board in, or its newer state in the place of the older. */
 export const put = (q: Queue, b: Board): Queue => ({

@@ -36,6 +36,12 @@ test('a part was shown when each defect of that revision was', () => {
   expect(rowsOf(all, 3).map(row => row.length)).toEqual([1, 1, 2])
 })
 
+test("the tiles of an image that may be another part's do not show enough", () => {
+  const r = result('a', 1, 1)
+  r.judgements.push({ ...r.judgements[0], source: 'SOURCE_RULE', verdict: 'VERDICT_UNDETERMINED', defects: [] })
+  expect(wasShown(new Set([tileKey('a', '1', 0)]), entryOf(toBoard(r)))).toBe(false)
+})
+
 test('all pages are selected', async () => {
   const list = async (_: unknown, __: number, cursor: string) => ({ results: [result(cursor || 'a', 1)], nextCursor: cursor ? '' : 'b', left: 2 })
   expect([...(await selectAll({ list }, { list: 'queue', filter: {} })).keys()]).toEqual(['a', 'b'])

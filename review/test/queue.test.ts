@@ -27,6 +27,11 @@ test('a page that brings what has arrived lists it once', () => {
   expect([ids(q.boards), ids(q.arrived)]).toEqual(['ab', ''])
 })
 
+test('a later page brings back a result whose decision was undone unnoticed', () => {
+  const undone = toBoard(result('b', 2, 1, { revision: '3' }))
+  expect(append(of(board('a', 1), board('b', 2)), { boards: [undone], more: false }).boards[1]).toBe(undone)
+})
+
 test('a newer state takes the place of the older', () => {
   expect(ids(put(of(board('a', 1), board('b', 2)), board('a', 1)).boards)).toBe('ab')
   expect(ids(put(of(board('b', 2)), board('a', 1)).boards)).toBe('ab')
