@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 // Values of TestResult and VerificationResult. A TestResult is never left out: the official classes then read Passed.
@@ -127,28 +128,23 @@ func frameStep(r inspection.Result) step {
 	if s.Result == errored {
 		s.Error = string(r.Effective.Reason)
 	}
-	dispositions := inspection.ActiveDispositions(r.Dispositions)
-	for i, j := range r.Judgements {
-		for _, d := range j.Defects {
-			if found := modelDefect(r.ID, i, d, dispositions); d.Called && j.Role != inspection.RoleShadow || found.Verification == confirmed {
-				s.DefectsFound = append(s.DefectsFound, found)
-			}
-		}
-	}
-	for _, d := range dispositions {
-		if d.Kind == inspection.Escape && s.Result != passed {
+	for _, d := range truth.Of(r).Defects { // as statistics and exports count them
+		switch {
+		case d.Decision == inspection.Escape:
 			s.DefectsFound = append(s.DefectsFound, defect{
-				UniqueIdentifier: string(r.ID) + "/" + d.ID, DefectCode: cmp.Or(d.Code, d.Class, "escape"), DefectCategory: d.Class,
+				UniqueIdentifier: string(r.ID) + "/" + d.By.ID, DefectCode: cmp.Or(d.By.Code, d.By.Class, "escape"), DefectCategory: d.By.Class,
 				Description: "found by an operator", Verification: confirmed,
 			})
+		case d.Called, d.Decision == inspection.RealDefect:
+			s.DefectsFound = append(s.DefectsFound, modelDefect(r.ID, d))
 		}
 	}
 	return s
 }
 
-func modelDefect(id inspection.ResultID, judgement int, d inspection.Defect, dispositions []inspection.Disposition) defect {
+func modelDefect(id inspection.ResultID, d truth.Defect) defect {
 	found := defect{
-		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, judgement, d.ID), DefectCode: cmp.Or(d.Code, d.Class), DefectCategory: d.Class,
+		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, d.Judgement, d.ID), DefectCode: cmp.Or(d.Code, d.Class), DefectCategory: d.Class,
 		Description:  fmt.Sprintf("score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)", d.Score, d.Box.X1, d.Box.Y1, d.Box.X2, d.Box.Y2),
 		Verification: notVerified,
 	}
@@ -158,13 +154,11 @@ func modelDefect(id inspection.ResultID, judgement int, d inspection.Defect, dis
 	if b := d.BoxMM; b != nil {
 		found.RegionOfInterest = &region{b.X1, b.Y1, []struct{ X, Y float64 }{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}}}
 	}
-	for _, by := range dispositions { // the last one decides
-		switch mine := by.Judgement == judgement && by.DefectID == d.ID; {
-		case by.Kind == inspection.JudgedGood, mine && by.Kind == inspection.FalseCall:
-			found.Verification, found.VerificationDetail = rejected, by.Code
-		case mine && by.Kind == inspection.RealDefect:
-			found.Verification, found.VerificationDetail = confirmed, by.Code
-		}
+	if d.Decision != "" {
+		found.Verification, found.VerificationDetail = confirmed, d.By.Code
+	}
+	if d.Decision == inspection.FalseCall {
+		found.Verification = rejected
 	}
 	return found
 }

@@ -50,3 +50,17 @@ func TestDefectsCarryTheirDispositions(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestDefectsAreCountedAsInTheStatistics(t *testing.T) {
+	j := inspection.Judgement{Defects: []inspection.Defect{{ID: 1, Called: true}}}
+	for want, ds := range map[string][]inspection.Disposition{
+		"NotVerifiedYet":  {{Kind: inspection.JudgedGood, Bulk: "x"}},
+		"DefectRejected":  {{Kind: inspection.JudgedGood}},
+		"DefectConfirmed": {{Kind: inspection.JudgedGood}, {Kind: inspection.JudgedBad}},
+	} {
+		got := frameStep(inspection.Result{Judgements: []inspection.Judgement{j, j}, Dispositions: ds}).DefectsFound
+		if len(got) != 1 || got[0].Verification != want {
+			t.Errorf("got %+v, want one defect that is %s", got, want)
+		}
+	}
+}
