@@ -219,6 +219,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			noError(t, im.Retain(t.Context())) // marking the image as kept may have taken the last pages above the reserve
 			st, err := im.Stats(t.Context())
 			if err != nil || st.NotKept != "" {
 				t.Errorf("images are kept, and the status says %q, %v", st.NotKept, err)
