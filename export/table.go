@@ -128,7 +128,7 @@ func (e *csvEncoder) write(cells []any) error {
 }
 
 // formulaStart finds where a spreadsheet could begin a formula. Some locales split cells at semicolons, not at commas.
-var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[=+@-])`)
+var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[=+@＝＋－＠-])`)
 
 func (e *csvEncoder) finish() error {
 	e.w.Flush()

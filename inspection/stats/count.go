@@ -1,9 +1,8 @@
 package stats
 
 import (
-	"slices"
-
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 // Verdicts counts parts by their current verdict.
@@ -99,80 +98,23 @@ type Defect struct {
 	Outcome     Outcome
 }
 
-// sameDefect is the IoU from which two judgements of an image called the same defect.
-const sameDefect = 0.5
-
 // Defects returns the called and the missed defects of a result. One that several judgements found counts once.
 // Bulk decisions decide no defect.
 func Defects(r *inspection.Result) (all []Defect) {
-	ds := inspection.IndividualDispositions(r.Dispositions)
-	otherwise, since := frameOutcome(ds)
-	for i, j := range r.Judgements {
-		if j.Role == inspection.RoleShadow {
-			continue
-		}
-		known := len(all)
-		for _, d := range j.Defects {
-			if outcome := outcomeOf(ds[since:], i, d.ID); d.Called {
-				all = addOnce(all, known, Defect{d.Class, d.Code, d.Box, outcome})
-			} else if outcome == Real {
-				all = addOnce(all, known, Defect{d.Class, d.Code, d.Box, Missed})
-			}
-		}
-	}
-	for i := range all {
-		if all[i].Outcome == Undecided {
-			all[i].Outcome = otherwise
-		}
-	}
-	for _, d := range ds[since:] {
-		if d.Kind == inspection.Escape {
+	for _, d := range truth.Defects(r) {
+		switch {
+		case d.Decision == inspection.Escape:
+			all = append(all, Defect{d.By.Class, d.By.Code, d.Box, Missed})
+		case d.Called:
+			all = append(all, Defect{d.Class, d.Code, d.Box, outcomeOf[d.Decision]})
+		case d.Decision == inspection.RealDefect:
 			all = append(all, Defect{d.Class, d.Code, d.Box, Missed})
 		}
 	}
 	return all
 }
 
-// frameOutcome returns what the last whole-frame disposition makes of defects without one of their own, and the index
-// of the first disposition that it does not cancel. See inspection.Effective.
-func frameOutcome(ds []inspection.Disposition) (o Outcome, since int) {
-	for i, d := range slices.Backward(ds) {
-		switch {
-		case d.Kind == inspection.JudgedGood:
-			return FalseCall, i
-		case d.Kind == inspection.JudgedBad:
-			return Real, 0
-		case d.AppliesToWholeFrame():
-			return Undecided, 0
-		}
-	}
-	return Undecided, 0
-}
-
-func outcomeOf(ds []inspection.Disposition, judgement, defect int) Outcome {
-	for _, d := range slices.Backward(ds) {
-		switch {
-		case d.Judgement != judgement || d.DefectID != defect:
-		case d.Kind == inspection.RealDefect:
-			return Real
-		case d.Kind == inspection.FalseCall:
-			return FalseCall
-		}
-	}
-	return Undecided
-}
-
-// addOnce appends d unless it is among the first n defects.
-func addOnce(all []Defect, n int, d Defect) []Defect {
-	for i, known := range all[:n] {
-		samePlace := known.Box == d.Box || known.Box.Overlap(d.Box) >= sameDefect
-		if samePlace && known.Class == d.Class && (known.Outcome == Missed) == (d.Outcome == Missed) {
-			all[i].Outcome = max(known.Outcome, d.Outcome)
-			return all
-		}
-	}
-	return append(all, d)
-}
+var outcomeOf = map[inspection.DispositionKind]Outcome{inspection.RealDefect: Real, inspection.FalseCall: FalseCall}
 
 // Grid is the number of columns, and of rows, into which the defect map divides an image.
 const Grid = 16

@@ -25,16 +25,25 @@ type Defect struct {
 // Of applies a result's dispositions in the order of inspection.Effective.
 func Of(r inspection.Result) Frame {
 	all := inspection.IndividualDispositions(r.Dispositions)
-	f := Frame{Truth: inspection.TruthUndecided}
+	f := Frame{Truth: inspection.TruthUndecided, Defects: Defects(&r)}
 	switch e := inspection.Effective(r.Judgements, r.Announced, all); {
 	case e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
 		f.Truth = inspection.TruthDefective
 	case len(all) > 0 && e.Verdict == inspection.Pass && r.Effective.Verdict == inspection.Pass:
 		f.Truth = inspection.TruthGood
 	}
-	whole, standing := lastOnFrame(all)
+	return f
+}
+
+// Defects returns Frame.Defects alone.
+func Defects(r *inspection.Result) []Defect {
+	var f Frame
+	whole, standing := lastOnFrame(inspection.IndividualDispositions(r.Dispositions))
 	for i, j := range r.Judgements {
 		for _, d := range j.Defects {
+			if !d.Called && len(standing) == 0 { // the usual case, in every commit
+				continue
+			}
 			if found := decide(i, d, whole, standing); j.Role != inspection.RoleShadow && (d.Called || found.Decision != "") {
 				f.add(found)
 			}
@@ -45,7 +54,7 @@ func Of(r inspection.Result) Frame {
 			f.Defects = append(f.Defects, Defect{Defect: inspection.Defect{Box: d.Box}, Judgement: -1, Decision: d.Kind, By: d})
 		}
 	}
-	return f
+	return f.Defects
 }
 
 // sameDefect is the IoU from which two judgements of an image found the same defect.

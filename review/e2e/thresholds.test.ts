@@ -1,5 +1,4 @@
 // Thresholds are dragged and saved, and records are exported. REVIEW_SCREENSHOTS=DIR saves the views.
-import { AxeBuilder } from '@axe-core/playwright'
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, chmodSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,6 +6,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { exportTexts } from '../src/export/text.ts'
 import { thresholdTexts } from '../src/thresholds/text.ts'
+import { audit as findings } from './audit.ts'
 import { listed, newPage, patience, startDemo, unmeasured, type Demo } from './demo.ts'
 
 const folder = process.env.REVIEW_SCREENSHOTS, x = thresholdTexts.en, slow = { timeout: patience }
@@ -25,8 +25,7 @@ async function open(query = 'lang=en&theme=dark'): Promise<void> {
 
 async function audit(name = ''): Promise<void> {
   if (folder && name) await page.screenshot({ path: `${folder}/${name}.png` })
-  const { violations } = await new AxeBuilder({ page }).setLegacyMode(true).analyze()
-  expect(violations.flatMap(v => v.nodes.map(n => `${v.id}: ${n.target} ${n.failureSummary}`))).toEqual([])
+  expect(await findings(page)).toEqual([])
 }
 
 beforeAll(async () => {
