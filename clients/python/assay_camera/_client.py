@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Callable, Iterator
 import grpc
 
 from ._credential import Credential, Path
-from ._image import describe
+from ._image import Array, describe
 from ._proto import inspection_pb2 as pb
 from ._proto import types_pb2 as types
 from ._verdict import NAMES, Verdict, from_answer
@@ -138,7 +138,7 @@ class Camera:
 
     def inspect(
         self,
-        image: ReadableBuffer,
+        image: ReadableBuffer | Array,
         *,
         serial: str = "",
         budget: float | None = None,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from ._proto import inspection_pb2 as pb
 from ._proto import types_pb2 as types
@@ -22,13 +22,20 @@ PIXELS = {
 }
 
 
-def describe(image: ReadableBuffer, pixels: str, size: tuple[int, int]) -> tuple[pb.FrameHeader, bytes]:
+class Array(Protocol):
+    """A numpy array. Before Python 3.12, numpy's types do not declare that it is a buffer."""
+
+    @property
+    def __array_interface__(self) -> Any: ...
+
+
+def describe(image: ReadableBuffer | Array, pixels: str, size: tuple[int, int]) -> tuple[pb.FrameHeader, bytes]:
     """Returns a header that says what the picture is, and its bytes.
 
     A file's format is told by its first bytes. What cannot be a picture goes to the node all the same, which records it
     as UNDETERMINED with the reason: the part was there. ValueError: pixels is missing or unknown.
     """
-    view = memoryview(image)
+    view = memoryview(cast("ReadableBuffer", image))
     data = view.tobytes()  # a copy: the caller may use its buffer again
     if not pixels:
         if view.ndim > 1:

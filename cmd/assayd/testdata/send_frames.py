@@ -15,7 +15,7 @@ camera = assay_camera.connect(sys.argv[1], line="l1", station="s1", camera="c1",
 
 def inspect(i: int) -> None:
     sensor = np.random.default_rng(i).integers(0, 60, (80, 80), dtype=np.uint8)
-    verdict = camera.inspect(sensor[8:72, 8:72], pixels="Mono8", serial=f"SN-{i}", budget=1)  # rows with gaps
+    verdict = camera.inspect(sensor[8:72, 8:72], pixels="Mono8", serial=f"SN-{i}")  # rows with gaps
     sys.stdout.write(f"SN-{i} {verdict.name}\n")
 
 
