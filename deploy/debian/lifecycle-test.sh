@@ -22,6 +22,7 @@ systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/assay
 head -c 18 /dev/urandom | base64 | assay users add anna --role admin >/root/users.log
 assay render /root/boards --set demo --boards 20 --products 1 >/root/render.log
 cp -r /root/boards/recipes/. /etc/assay/recipes/
+chown -R assay: /etc/assay/recipes
 await assay status
 assay keys create top --role camera --out /root/top.assay >/root/keys.log
 send=(assay stream --as /root/top.assay --recipe rendered-detect --reference demo-p00)
