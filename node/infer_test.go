@@ -22,7 +22,10 @@ import (
 
 // `make test-clients` compares the numbers with ONNX Runtime's own, through the real clients.
 func TestServedModelsRunOnTensors(t *testing.T) {
-	h := prepare(t, func(c *node.Config) { c.Models.Serve = []string{"pcb-pair"} })
+	h := prepare(t, func(c *node.Config) {
+		c.Models.Serve = []string{"pcb-pair"}
+		c.Limits.FrameBytes, c.Limits.InFlightBytes = 2<<20, 2<<20 // bytes that are not given back would soon show
+	})
 	h.Start()
 	client := inferencepb.NewGRPCInferenceServiceClient(h.Conn())
 	infer := func(samples ...[]byte) (*inferencepb.ModelInferResponse, error) {

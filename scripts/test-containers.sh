@@ -4,12 +4,12 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 tools=$PWD/.tools/containers
 PATH=$tools/bin:$PATH
-if ! command -v helm >/dev/null || ! command -v hadolint >/dev/null; then
+if ! command -v helm >/dev/null; then
   command -v micromamba >/dev/null ||
-    { echo "helm or hadolint is missing. Put both on PATH, or install micromamba, which fetches them." >&2; exit 1; }
-  micromamba create -qy -p "$tools" -c conda-forge kubernetes-helm=3 hadolint=2
+    { echo "helm is missing. Put it on PATH, or install micromamba, which fetches it." >&2; exit 1; }
+  micromamba create -y -p "$tools" -c conda-forge kubernetes-helm=3
 fi
-hadolint deploy/Dockerfile
-echo "hadolint: no findings"
+npx --yes --cache .tools/npm dockerfile-utils@0.16.3 lint deploy/Dockerfile
+echo "Dockerfile: no findings"
 helm lint --strict deploy/helm/assay
 go -C deploy/helm/check test -count=1 -vet=off -v .

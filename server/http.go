@@ -28,7 +28,9 @@ func (s *Server) routes() (handler http.Handler, patterns []string) {
 	mux := &router{srv: s, mux: http.NewServeMux()}
 	mux.HandleFunc("GET /healthz", s.handleHealthz)
 	mux.HandleFunc("GET /readyz", s.handleReadyz)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(s.gatherer(), promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(s.gatherer(), promhttp.HandlerOpts{
+		ErrorHandling: promhttp.ContinueOnError, // a broken disk must not hide the metrics that report it
+	}))
 	mux.HandleFunc("GET /v1/results", s.handleResults)
 	mux.HandleFunc("GET /v1/results/{id}", s.handleResult)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)

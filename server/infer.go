@@ -31,6 +31,14 @@ func (s *Server) admitInfer(ctx context.Context) error {
 }
 
 func (s *Server) infer(ctx context.Context, name, version string, r oip.Request) (*inferencepb.ModelInferResponse, error) {
+	var size int64
+	for _, in := range r.Inputs {
+		size += int64(len(in.Data))
+	}
+	defer s.inferBytes.Add(-size)
+	if s.inferBytes.Add(size)-size >= s.cfg.InFlightBytes {
+		return nil, fmt.Errorf("%w: waiting tensors fill limits.in_flight_bytes: lower the concurrency", inspection.ErrOverloaded)
+	}
 	ran, outputs, err := s.deps.Served.Infer(ctx, name, version, r.Inputs)
 	if err != nil {
 		return nil, err

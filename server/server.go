@@ -56,6 +56,7 @@ type Server struct {
 	inFlight atomic.Int64 // frames without an answer
 
 	inferCalls atomic.Int64 // see admitInfer
+	inferBytes atomic.Int64 // of the tensors that wait or run
 
 	draining  chan struct{} // closed when Close begins
 	drainOnce sync.Once

@@ -18,6 +18,8 @@ contents:
   - {src: build/stage/copyright, dst: /usr/share/doc/assayd/copyright}
   - {src: build/stage/sbom.spdx.json, dst: /usr/share/doc/assayd/sbom.spdx.json}
   - {src: bin/libonnxruntime.so.1, dst: /usr/lib/assay/libonnxruntime.so.1}
+  - {src: deploy/prometheus/*, dst: /usr/share/assay/prometheus/, file_info: {mode: 0644}}
+  - {src: deploy/grafana/*, dst: /usr/share/assay/grafana/, file_info: {mode: 0644}}
   - {src: docs/*.md, dst: /usr/share/doc/assayd/, file_info: {mode: 0644}}
   - {src: deploy/debian/assayd.service, dst: /lib/systemd/system/assayd.service, file_info: {mode: 0644}}
   - {src: deploy/debian/assay.yaml, dst: /etc/assay/assay.yaml, type: config, file_info: {mode: 0644}}

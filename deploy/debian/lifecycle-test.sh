@@ -4,7 +4,7 @@ set -Eeuo pipefail
 trap 'echo "FAILED in line $LINENO: $BASH_COMMAND"; tail -n 20 /root/*.log; journalctl --no-pager -n 30 -u assayd' ERR
 cd /packages
 install_packages() { apt-get install -y --no-install-recommends "$@" >/root/apt.log 2>&1; }
-await() { for _ in $(seq 300); do "$@" >/root/await.log 2>&1 && return; sleep 1; done; false; }
+await() { for _ in $(seq 120); do "$@" >/root/await.log 2>&1 && return; sleep 1; done; false; }
 property() { systemctl show --value -p "$1" assayd; }
 results() { assay results --json --limit 1000 | grep -oE '"(id|verdict)":"[^"]*"'; }
 unchanged() { await assay status && [ "$(results)" = "$recorded" ] && assay users list | grep anna >/dev/null; }
@@ -21,11 +21,11 @@ systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/assay
 
 head -c 18 /dev/urandom | base64 | assay users add anna --role admin >/root/users.log
 assay render /root/boards --set demo --boards 20 --products 1 >/root/render.log
-cp -r /root/boards/recipes/. /etc/assay/recipes/
-chown -R assay: /etc/assay/recipes
+chown -R assay: /root/boards/recipes
+cp -a /root/boards/recipes/* /etc/assay/recipes/
 await assay status
 assay keys create top --role camera --out /root/top.assay >/root/keys.log
-send=(assay stream --as /root/top.assay --recipe rendered-detect --reference demo-p00)
+send=(assay stream --as /root/top.assay --recipe rendered-detect --reference demo-p00 --view top)
 "${send[@]}" /root/boards/images/*.jpg >/root/stream.log
 recorded=$(results)
 [[ $recorded == *PASS* && $recorded == *FAIL* ]]

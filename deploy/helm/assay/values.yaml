@@ -7,11 +7,13 @@ image:
 # A Secret of yours with the entry admin.key. Empty: the chart makes one with a random key.
 existingSecret: ""
 
-# Further names under which cameras and browsers reach the node. They go into its certificate.
+# Further names and addresses under which cameras and browsers reach the node. They go into its certificate.
 hosts: []
 
 service:
   type: ClusterIP
+  # Such as {name: modbus, port: 502, targetPort: 5020}.
+  extraPorts: []
 
 # Use a block device. SQLite can lose results on NFS.
 storage:

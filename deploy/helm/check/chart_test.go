@@ -19,7 +19,7 @@ func TestChart(t *testing.T) {
 	scheme.AddKnownTypes(apps.SchemeGroupVersion, &apps.StatefulSet{})
 	scheme.AddKnownTypes(core.SchemeGroupVersion, &core.Secret{}, &core.Service{})
 	strict := serializer.NewCodecFactory(scheme, serializer.EnableStrict).UniversalDeserializer()
-	const custom = `existingSecret="mine",hosts=["aoi.plant"],storage.className="fast",` +
+	const custom = `existingSecret="mine",hosts=["aoi.plant"],storage.className="fast",service.extraPorts=[{"port":502}],` +
 		`settings={"limits.frame_pixels":20000000,"images.budget":"80GiB","models.serve":["pcb-pair"]}`
 	for values, want := range map[string][]string{"hosts=[]": {"Secret", "Service", "StatefulSet"}, custom: {"Service", "StatefulSet"}} {
 		var kinds []string
@@ -31,7 +31,7 @@ func TestChart(t *testing.T) {
 			kinds = append(kinds, kind.Kind)
 			if set, ok := object.(*apps.StatefulSet); ok {
 				config := run(t, "../../../bin/assayd", append(set.Spec.Template.Spec.Containers[0].Args, "config")...)
-				if values == custom && !strings.Contains(config, `serve: ["pcb-pair"]`) {
+				if values == custom && !strings.Contains(config, "serve: [pcb-pair]") {
 					t.Errorf("the settings do not arrive:\n%s", config)
 				}
 			}

@@ -11,3 +11,6 @@ spec:
   ports:
     - {name: grpc, port: 7070, targetPort: grpc}
     - {name: https, port: 7071, targetPort: https}
+    {{- range .Values.service.extraPorts }}
+    - {{ toJson . }}
+    {{- end }}
