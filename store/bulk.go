@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -88,4 +89,24 @@ func (s *Store) inBatches(ctx context.Context, d inspection.Disposition, targets
 		s.changes.notify()
 	}
 	return out, nil
+}
+
+// withdrawBulkGood keeps a bulk decision from overriding a new judgement against the part. Its author saw at most the
+// defects that were called then, never the whole image. The caller must call updateEffective.
+func (t *tx) withdrawBulkGood(r *row, j inspection.Judgement) error {
+	if j.Verdict == inspection.Pass || j.Role == inspection.RoleShadow {
+		return nil
+	}
+	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
+		if d.Kind != inspection.JudgedGood || d.Bulk == "" {
+			continue
+		}
+		if err := t.insertDisposition(r, inspection.Disposition{
+			ID: fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)), Kind: inspection.Withdrawn, Of: d.ID, Bulk: d.Bulk,
+			Operator: systemOperator, At: cmp.Or(j.At, d.At), Comment: "a judgement came that its author had not seen",
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -49,6 +50,30 @@ func (t *tx) syncQueue(p *partRow) error {
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
 	if _, err := t.exec(update, sel.args...); err != nil {
 		return fmt.Errorf("write the frames of a superseded run: %w", err)
+	}
+	return nil
+}
+
+// doubtEarlierRuns extends a new doubt about p's serial to the replaced runs that led to it and are not PASS. They may
+// be different parts too, so they return to the review queue.
+func (t *tx) doubtEarlierRuns(p *partRow, others []*partRow, c runChange) error {
+	if !c.joins || !p.SerialInDoubt || len(others) == 0 || others[0].SerialInDoubt {
+		return nil
+	}
+	earlier, err := readParts(t.ctx, t, "SELECT "+partColumns+` FROM parts p INDEXED BY parts_serial
+		WHERE p.serial = ?1 AND p.serial <> '' AND p.line = ?2 AND p.station = ?3 AND p.n <> ?4 ORDER BY p.began DESC LIMIT ?5`,
+		p.Serial, p.Line, p.Station, p.n, len(p.Order.Recent))
+	if err != nil {
+		return err
+	}
+	for _, r := range earlier {
+		if !r.Replaced || r.SerialInDoubt || r.Verdict == inspection.Pass || !slices.Contains(p.Order.Recent, r.Order.Start) {
+			continue
+		}
+		r.SerialInDoubt = true
+		if err := t.rewritePart(r, r.Part); err != nil {
+			return err
+		}
 	}
 	return nil
 }

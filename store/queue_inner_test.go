@@ -115,3 +115,40 @@ func TestQueueLastGood(t *testing.T) {
 		}
 	})
 }
+
+func TestQueueKeepsAllPartsOfAReadersErrorText(t *testing.T) {
+	withReviewFixture(t, func(f *reviewFixture) {
+		f.w.maxRuns = 3
+		for i, want := range []int{1, 1, 1, 4, 5} { // until the limit they look like retests
+			f.add("E-17", inspection.Review)
+			if page, err := f.List(f.t.Context(), inspection.Query{Open: true}); err != nil || page.Left != want {
+				f.t.Fatalf("after %d parts: got %d waiting, %v; want %d", i+1, page.Left, err, want)
+			}
+		}
+	})
+}
+
+func TestQueueBulkGoodYieldsToALateFail(t *testing.T) {
+	withReviewFixture(t, func(f *reviewFixture) {
+		ctx, r := f.t.Context(), f.add("a", inspection.Review)
+		passInBulk := func() {
+			_, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}})
+			f.must(err)
+		}
+		passInBulk()
+		for waiting, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
+			late := r.Primary()
+			late.Role, late.Verdict, late.Node = inspection.RoleLate, v, v.String()
+			f.must(f.Append(ctx, r.Frame.Key, late))
+			passInBulk() // a retry changes nothing
+			p, err := f.Part(ctx, r.ID)
+			f.must(err)
+			if page, err := f.List(ctx, inspection.Query{Open: true}); err != nil || p.Verdict != v || page.Left != waiting {
+				f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, p.Verdict, page.Left, err)
+			}
+		}
+		_, err := f.WithdrawBulk(ctx, "x", "Li", nil)
+		f.must(err)
+	})
+}

@@ -198,7 +198,7 @@ func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
 			return err
 		}
 	}
-	return nil
+	return t.doubtEarlierRuns(p, others, c)
 }
 
 // orderRuns works out which runs are superseded now that p changed, and returns the one that decides.
