@@ -25,6 +25,11 @@ const (
 // evictionRank must equal the expression of the index results_kept.
 const evictionRank = "(CASE WHEN labelled = 1 THEN 3 ELSE shed_rank END)"
 
+// evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
+func (r *row) evictedLast() bool {
+	return !r.Frame.Simulated && (len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
+}
+
 // retain is the goroutine that evicts images by age and for space.
 func (im *Images) retain(ctx context.Context) {
 	tick := time.NewTicker(im.cfg.RetainEvery)

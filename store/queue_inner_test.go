@@ -152,3 +152,19 @@ func TestQueueBulkGoodYieldsToALateFail(t *testing.T) {
 		f.must(err)
 	})
 }
+
+func TestQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
+	withReviewFixture(t, func(f *reviewFixture) {
+		for _, kind := range []inspection.DispositionKind{inspection.Inconclusive, inspection.JudgedBad} {
+			r := f.add(string(kind), inspection.Review)
+			_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
+				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}})
+			f.must(err)
+		}
+		f.add("waiting", inspection.Review)
+		got := column(f.t, f.queryPool.db, "SELECT serial FROM results ORDER BY "+evictionRank+", n")
+		if want := []string{"judged_bad", "waiting", "inconclusive"}; !slices.Equal(got, want) {
+			f.t.Errorf("evicted in the order %v, want %v", got, want)
+		}
+	})
+}
