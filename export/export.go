@@ -61,8 +61,9 @@ func (e *Exporter) Export(ctx context.Context, req inspection.ExportRequest, w i
 			return e.eachResult(ctx, q, func(r inspection.Result) error { return write(newResultRow(r)) })
 		})
 	case "defects":
+		q.DefectClass = "" // the store finds only called defects by class, and would leave out the escapes
 		sum.Rows, err = writeTable(out, req.Format, func(write func(defectRow) error) error {
-			return e.eachResult(ctx, q, func(r inspection.Result) error { return eachDefect(r, q.DefectClass, write) })
+			return e.eachResult(ctx, q, func(r inspection.Result) error { return eachDefect(r, req.Query.DefectClass, write) })
 		})
 	case "labels":
 		sum, err = e.writeLabels(ctx, q, req.Format, out)

@@ -125,3 +125,25 @@ func TestEveryColumnIsDescribed(t *testing.T) {
 		}
 	}
 }
+
+// byCalledClass filters as the store does.
+type byCalledClass struct{ pages }
+
+func (b byCalledClass) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
+	page, err := b.pages.List(ctx, q)
+	page.Results = slices.DeleteFunc(slices.Clone(page.Results), func(r inspection.Result) bool {
+		return q.DefectClass != "" && !slices.ContainsFunc(r.Primary().Called(), func(d inspection.Defect) bool { return d.Class == q.DefectClass })
+	})
+	return page, err
+}
+
+func TestDefectsOfAClassIncludeItsEscapes(t *testing.T) {
+	r := decided("r", said{ID: "a", Kind: inspection.Escape, Class: "spur"}, said{ID: "b", Kind: inspection.Escape, Class: "short"})
+	r.Judgements = r.Judgements[:1]
+	for class, want := range map[string]int{"spur": 1, "short": 2, "open": 1, "other": 0} {
+		req := inspection.ExportRequest{Table: "defects", Format: "csv", Query: inspection.Query{DefectClass: class}}
+		if sum := must(New(byCalledClass{onePage(r)}, nil).Export(t.Context(), req, io.Discard)); int(sum.Rows) != want {
+			t.Errorf("%s: got %d rows, want %d", class, sum.Rows, want)
+		}
+	}
+}

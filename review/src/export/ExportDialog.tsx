@@ -5,6 +5,7 @@ import { ask } from '../node.ts'
 import { useRequest } from '../products/hooks.ts'
 import { apiFilter } from '../route.ts'
 import type { ViewProps } from '../views.ts'
+import { ignoredFilters } from './filters.ts'
 import './style.css'
 import { exportTexts } from './text.ts'
 
@@ -26,7 +27,8 @@ async function download(url: string): Promise<void> {
 /** Begins with the filters of the view behind it. Only those that it shows apply. */
 export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }) {
   const x = exportTexts[useStation().language], [table, setTable] = useState('parts'), { busy, error, run } = useRequest()
-  const filter = apiFilter(route.view === 'thresholds' ? { recipe: route.path } : route.params)
+  const behind = route.view === 'thresholds' ? { recipe: route.path } : route.params
+  const filter = apiFilter(behind), ignored = ignoredFilters(behind, table)
   const submit = (e: FormEvent<HTMLFormElement>) => {
     e.preventDefault()
     const query = new URLSearchParams([...new FormData(e.currentTarget)].map(([name, value]) => [name, `${value}`.trim()]).filter(([, value]) => value))
@@ -43,6 +45,7 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
       {names.map(name => <label key={name} hidden={name === 'defect_class' && table === 'parts'}>{x[name]}
         <input name={name} defaultValue={filter.get(name) ?? ''} disabled={name === 'defect_class' && table === 'parts'} /></label>)}
       <p className="dim">{table === 'labels' ? x.aboutLabels : x.aboutTables}</p>
+      {ignored.length > 0 && <p className="hint">{x.ignored(ignored.map(name => x.filters[name]))}</p>}
       {error && <p role="alert">{error}</p>}
       <div><button type="button" className="plain" onClick={onClose}>{x.cancel}</button><button className="go" disabled={busy}>{x.download}</button></div>
     </form>
