@@ -300,7 +300,7 @@ func TestAnOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 			l.t.Errorf("got %v, want a refusal", err)
 		}
 		good.Bulk = "b"
-		if out, err := l.DisposeBulk(ctx, good, []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}}); err != nil || len(out.Skipped) != 1 {
+		if out, err := l.DisposeBulk(ctx, good, []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}}, true); err != nil || len(out.Skipped) != 1 {
 			l.t.Errorf("got %+v, %v, want the fault skipped", out, err)
 		}
 		l.want(a(), undetermined)

@@ -19,7 +19,7 @@ type Queue interface {
 	Claim(ctx context.Context, c inspection.Claim) (inspection.Claim, inspection.Result, error)
 	ReleaseClaim(ctx context.Context, c inspection.Claim) error
 	Claims(ctx context.Context, lines []string) ([]inspection.Claim, error)
-	DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget) (inspection.BulkOutcome, error)
+	DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, overruleHolds bool) (inspection.BulkOutcome, error)
 	WithdrawBulk(ctx context.Context, bulk, operator string, lines []string) (inspection.BulkOutcome, error)
 	LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error)
 	Changes(ctx context.Context, cursor string, q inspection.Query, send func(r inspection.Result, cursor string) error) (next string, more bool, err error)
@@ -119,7 +119,8 @@ func (s *Server) handleBulk(r *http.Request, body *assayv1.BulkDecisionRequest) 
 		}
 	}
 	d := inspection.Disposition{Bulk: body.GetId(), Kind: inspection.DispositionKind(body.GetKind()), Operator: by, Comment: body.GetComment()}
-	out, err := s.deps.Queue.DisposeBulk(ctx, d, targets)
+	overruleHolds := access.Caller(ctx).Role.May(access.Manage) && strings.TrimSpace(d.Comment) != ""
+	out, err := s.deps.Queue.DisposeBulk(ctx, d, targets, overruleHolds)
 	out.Skipped = append(out.Skipped, hidden...)
 	return fromBulkOutcome(out), err
 }

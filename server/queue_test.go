@@ -152,3 +152,24 @@ func TestQueueStream(t *testing.T) {
 		t.Errorf("the stream outlasts its credential: %v", err)
 	}
 }
+
+func TestQueueBulkGoodRespectsHolds(t *testing.T) {
+	r := openReviewServer(t)
+	for i, c := range []struct {
+		holders, who, comment string
+		recorded              int
+	}{{"li", "li", "", 1}, {"li", "anna", "dust", 0}, {"li anna", "anna", "", 0}, {"li", "eva", " ", 0}, {"li", "eva", "dust", 1}} {
+		res := r.record(t, uint64(i+1), inspection.Review)
+		for by := range strings.FieldsSeq(c.holders) {
+			var err error
+			if res, err = r.store.Dispose(t.Context(), res.ID, inspection.Disposition{ID: by, Kind: inspection.Inconclusive, Operator: by, Revision: res.Revision}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, answer := r.request(t, c.who, fmt.Sprint("POST /v1/bulk-decisions/b", i),
+			fmt.Sprintf(`{"kind":"judged_good","comment":%q,"results":[{"id":%q,"revision":%d,"shown":true}]}`, c.comment, res.ID, res.Revision), "")
+		if text, err := io.ReadAll(answer); err != nil || !strings.Contains(string(text), fmt.Sprint(`"recorded":`, c.recorded)) {
+			t.Errorf("%+v: got %s, %v", c, text, err)
+		}
+	}
+}

@@ -16,10 +16,11 @@ const bulkBatch = 8
 
 // DisposeBulk records d on each target, as part of the bulk decision d.Bulk. d.ID and d.Revision are not used. It skips
 // a result that is unknown or has another revision, and never softens a finding that the part is defective.
+// JudgedGood also skips a frame that never had an image and, without overruleHolds, one that another person holds.
 //
 // It is idempotent, not atomic: after an error, repeat it or call WithdrawBulk. ErrInvalid, or ErrExists if the id
 // belongs to a different decision.
-func (s *Store) DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget) (inspection.BulkOutcome, error) {
+func (s *Store) DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, overruleHolds bool) (inspection.BulkOutcome, error) {
 	if d.Bulk == "" || !d.AppliesToWholeFrame() || d.Kind == inspection.Withdrawn {
 		return inspection.BulkOutcome{}, fmt.Errorf("%w: bulk decision %q of kind %q: give an id, and judged_good, judged_bad or inconclusive",
 			inspection.ErrInvalid, d.Bulk, d.Kind)
@@ -29,10 +30,20 @@ func (s *Store) DisposeBulk(ctx context.Context, d inspection.Disposition, targe
 		if slices.ContainsFunc(r.Dispositions, func(known inspection.Disposition) bool { return known.ID == d.ID }) {
 			return true // a repeat
 		}
+		if d.Kind == inspection.JudgedGood && (r.Image.Size == 0 || !overruleHolds && heldByAnother(r, d.Operator)) {
+			return false
+		}
 		overrules := slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(earlier inspection.Disposition) bool {
 			return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
 		})
 		return r.Revision == target.Revision && !overrules && !passesArmingFault(r, d)
+	})
+}
+
+// heldByAnother looks at every active hold, so that a hold of one's own on top does not unlock the frame.
+func heldByAnother(r *row, operator string) bool {
+	return inspection.IsHeld(r.Dispositions) && slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
+		return d.Kind == inspection.Inconclusive && d.Operator != operator
 	})
 }
 

@@ -52,6 +52,7 @@ func (f *reviewFixture) add(serial string, v inspection.Verdict, kinds ...inspec
 	key := inspection.FrameKey{Line: "L", Station: "S", Camera: "C", Session: "s", Seq: f.seq}
 	f.must(f.Commit(f.t.Context(), []inspection.Entry{{
 		Key: key, Frame: &inspection.Frame{Key: key, Serial: serial, Recipe: "r"}, Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
+		Image:     inspection.ImageInfo{Size: 1, State: inspection.ImageShed},
 		Judgement: &inspection.Judgement{Verdict: v, Source: inspection.SourceModel, Model: inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}},
 	}}))
 	var ds []inspection.Disposition
@@ -100,7 +101,7 @@ func TestQueueLastGood(t *testing.T) {
 		bulk, part := f.add("bulk", inspection.Review), f.add("part", inspection.Review)
 		f.add("newest", inspection.Pass)
 		_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-			[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}})
+			[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}}, false)
 		f.must(err)
 		if _, err := f.LastGood(f.t.Context(), part); !errors.Is(err, inspection.ErrNotFound) {
 			f.t.Errorf("without images: got %v, want ErrNotFound", err)
@@ -133,7 +134,7 @@ func TestQueueBulkGoodYieldsToALateFail(t *testing.T) {
 		ctx, r := f.t.Context(), f.add("a", inspection.Review)
 		passInBulk := func() {
 			_, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}})
+				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}}, false)
 			f.must(err)
 		}
 		passInBulk()
@@ -158,13 +159,33 @@ func TestQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
 		for _, kind := range []inspection.DispositionKind{inspection.Inconclusive, inspection.JudgedBad} {
 			r := f.add(string(kind), inspection.Review)
 			_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
-				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}})
+				[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}}, false)
 			f.must(err)
 		}
 		f.add("waiting", inspection.Review)
 		got := column(f.t, f.queryPool.db, "SELECT serial FROM results ORDER BY "+evictionRank+", n")
 		if want := []string{"judged_bad", "waiting", "inconclusive"}; !slices.Equal(got, want) {
 			f.t.Errorf("evicted in the order %v, want %v", got, want)
+		}
+	})
+}
+
+func TestQueueBulkGoodSkipsFramesWithoutAnImage(t *testing.T) {
+	withReviewFixture(t, func(f *reviewFixture) {
+		ctx, shed := f.t.Context(), f.add("shed", inspection.Review)
+		key := shed.Frame.Key
+		key.Seq++
+		f.must(f.Commit(ctx, []inspection.Entry{{Key: key, Received: time.Now(), Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"}}}))
+		gap, err := f.Get(ctx, key.ID())
+		f.must(err)
+		targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: shed.ID, Revision: shed.Revision}}
+		out, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"}, targets, true)
+		if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {
+			f.t.Errorf("Good: got %+v, %v; want only the gap skipped", out, err)
+		}
+		out, err = f.DisposeBulk(ctx, inspection.Disposition{Bulk: "y", Kind: inspection.JudgedBad, Operator: "Li"}, targets[:1], false)
+		if err != nil || out.Recorded != 1 {
+			f.t.Errorf("Bad: got %+v, %v; want it recorded", out, err)
 		}
 	})
 }

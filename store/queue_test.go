@@ -162,7 +162,7 @@ func TestQueueBulkDecisions(t *testing.T) {
 		}
 		decideFrame(t, b, 2, inspection.Inconclusive, "") // after it was selected
 		for range 2 {
-			out, err := a.DisposeBulk(t.Context(), inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"}, targets)
+			out, err := a.DisposeBulk(t.Context(), inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"}, targets, false)
 			if err != nil || out.Recorded != 18 || len(out.Skipped) != 3 {
 				t.Fatalf("got %+v, %v; want the unknown, the defective and the changed one skipped", out, err)
 			}

@@ -64,7 +64,7 @@ const en = (part: string) => ({
   notShown: (n: number) => `You have not been shown ${n} of them.`, notShownEngineer: 'Give the reason for passing them unseen.',
   notShownOperator: 'Scroll through them first, or ask an engineer. Parts without a called defect, or stopped for another reason too, must be opened one by one.',
   bulkFailed: 'Only some may have been recorded. Try again, or close this and undo.',
-  bulkDone: (n: number, skipped: number) => `Recorded for ${parts(n)}.` + (skipped ? ` Skipped ${skipped}: changed meanwhile, or confirmed as defective.` : ''),
+  bulkDone: (n: number, skipped: number) => `Recorded for ${parts(n)}.` + (skipped ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, or held by another person (needs an engineer with a reason).` : ''),
   bulkUndoing: 'Undoing the bulk decision…', bulkUndone: (n: number) => `The bulk decision was undone for ${parts(n)}.`,
   undoFailed: 'The bulk decision is not fully undone: the node did not confirm it. Undo again.', undoSingle: 'Your last decision was on a single part. Leave the grid to undo it.',
 
@@ -142,7 +142,7 @@ const zh = (part: string): Text => ({
   notShown: n => `其中 ${n} 件尚未向您显示。`, notShownEngineer: '请填写未经查看即放行的理由。',
   notShownOperator: '请先滚动查看，或请工程师处理。没有报出缺陷或另有原因被拦下的工件须逐件打开。',
   bulkFailed: '可能只记录了一部分。请重试，或关闭后撤销。',
-  bulkDone: (n, skipped) => `已记录 ${n} 件。` + (skipped ? `跳过 ${skipped} 件：状态已变化，或已确认有缺陷。` : ''),
+  bulkDone: (n, skipped) => `已记录 ${n} 件。` + (skipped ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像，或被他人扣留（需工程师填写理由）。` : ''),
   bulkUndoing: '正在撤销批量判定…', bulkUndone: n => `已撤销 ${n} 件的批量判定。`,
   undoFailed: '批量判定尚未完全撤销：节点没有确认。请再次撤销。', undoSingle: '您上一次是单件判定。请退出网格后撤销。',
 
