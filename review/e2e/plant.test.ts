@@ -220,4 +220,23 @@ describe.skipIf(!full)('a product without a template', { timeout: patience }, ()
     await page.setViewportSize({ width: 390, height: 844 })
     await check('grid-phone')
   })
+
+  test('5,766 waiting parts are decided as one, and undone as one', async () => {
+    const many = 5766, before = await waiting(), file = join(dir, 'small.png')
+    await page.screenshot({ path: file, clip: { x: 0, y: 0, width: 32, height: 32 } })
+    await page.setViewportSize({ width: 1280, height: 860 })
+    await visit('queue?lot=C&layout=grid')
+    await inspect(5000, [file], '--lot', 'C', '--recipe', 'other', '--new-product', '--no-serial', '--loop', `${many}`, '--quiet')
+    await until(() => page.getByTestId('count-queue').textContent()).toBe(`${many}`)
+    await button(t.selectAll).click()
+    await button(t.bulk.judged_bad).click()
+    for (const [name, says, left] of [[t.record, t.bulkDone(many, 0), 0], [/Undo/, t.bulkUndone(many), many]] as const) {
+      const began = performance.now()
+      await button(name).click()
+      await page.getByText(says).waitFor()
+      console.log(`${says} ${((performance.now() - began) / 1000).toFixed(1)} s`)
+      expect(await waiting()).toBe(before + left)
+      await until(() => page.getByTestId('count-queue').textContent()).toBe(`${left}`)
+    }
+  })
 })

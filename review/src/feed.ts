@@ -13,6 +13,8 @@ const mostPages = 10
 const mostArrived = 1000
 /** Events within so many milliseconds are drawn together: a bulk decision makes thousands. */
 const drawEvery = 40
+/** The grid renders every visible card each time. */
+const drawGridEvery = 250
 
 interface Owner {
   waits(b: Board): boolean
@@ -74,7 +76,7 @@ export class Feed {
   }
 
   private changedSoon(): void {
-    this.timer ??= setTimeout(() => { this.timer = undefined; this.owner.changed() }, drawEvery)
+    this.timer ??= setTimeout(() => { this.timer = undefined; this.owner.changed() }, this.scope.grid ? drawGridEvery : drawEvery)
   }
 
   find = (id: string) => this.queue.boards.find(b => b.id === id)

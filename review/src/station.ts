@@ -308,24 +308,38 @@ export class Station {
     const operator = this.author
     this.history.add({ saying: id, author: operator, bulk: true, board: '', call: 0, words: [] })
     this.bulk = { recorded: 0, skipped: 0 }
-    this.inBulk = true
-    try {
+    await this.duringBulk(async () => {
       for (let i = 0; i < results.length; i += bulkSize) {
         this.tell(undefined)
         const done = await this.node.decideBulk(id, { operator, kind, comment, results: results.slice(i, i + bulkSize) })
         this.bulk = { recorded: this.bulk.recorded + done.recorded, skipped: this.bulk.skipped + done.skipped.length }
       }
-    } finally { this.inBulk = false }
+    })
     this.start()
     this.tell('bulkDone')
   }
 
+  /**
+   * Pauses the grid's feed; after success the caller starts a new one. Following its own decision, the grid would load
+   * page after page, and search them all for each event.
+   */
+  private async duringBulk<T>(work: () => Promise<T>): Promise<T> {
+    const paused = this.feed.scope.grid ? this.feed : undefined
+    if (paused) this.stopFeed?.()
+    this.inBulk = true
+    try {
+      return await work()
+    } catch (e) {
+      if (paused === this.feed) this.stopFeed = this.feed.start()
+      throw e
+    } finally { this.inBulk = false }
+  }
+
   private async undoBulk(id: string): Promise<void> {
     if (this.inBulk) return this.tell('ahead')
-    this.inBulk = true
     this.tell('bulkUndoing')
-    const done = await this.node.withdrawBulk(id, this.author).catch((e: unknown) => (e instanceof Refused && e.status === 404 ? { recorded: 0 } : undefined))
-    this.inBulk = false
+    const done = await this.duringBulk(() => this.node.withdrawBulk(id, this.author))
+      .catch((e: unknown) => (e instanceof Refused && e.status === 404 ? { recorded: 0 } : undefined))
     if (!done) return this.tell('undoFailed')
     this.history.remove(id)
     this.bulk = { recorded: done.recorded, skipped: 0 }

@@ -251,3 +251,15 @@ test('a bulk decision that broke off is undone as one, also after a reload and a
     expect(s.snapshot().notice).toBe(notice)
   }
 })
+
+test('the grid follows no events during its own bulk decision, and does again after success or failure', async () => {
+  const node = fakeNode([]), streams = new Set<Listener>()
+  node.watch = (_, on) => { streams.add(on); return () => void streams.delete(on) }
+  const s = await begin(node, storage(), storage())
+  s.start({ list: 'queue', filter: {}, grid: true })
+  for (const fails of [true, false]) {
+    if (fails) node.decideBulk.mockRejectedValueOnce(new Error('no answer'))
+    const failed = s.decideBulk('x', 'judged_bad', '', [{ id: 'a', revision: '1', shown: true }]).then(() => false, () => true)
+    expect([streams.size, await failed, streams.size]).toEqual([0, fails, 1])
+  }
+})
