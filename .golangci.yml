@@ -45,6 +45,9 @@ linters:
     exhaustive:
       # A switch with a default has thought about it.
       default-signifies-exhaustive: true
+    misspell:
+      # The MQTT broker.
+      ignore-rules: [mosquitto]
     nolintlint:
       require-explanation: true
       require-specific: true

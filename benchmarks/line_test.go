@@ -186,7 +186,7 @@ func lineCamera(b *testing.B, n *child, station string, answers *arrivals) lines
 				return err
 			}
 		}
-		waiting.Go(func() { //nolint:contextcheck // it outlives the trigger
+		waiting.Go(func() { // it outlives the trigger
 			for _, t := range tickets {
 				if o, err := t.Settled(b.Context()); err != nil || !o.Recorded {
 					return // delays reports the part

@@ -46,7 +46,7 @@ func (r Reason) DecidedByRule() bool {
 	switch r {
 	case ReasonImageLimits, ReasonRepeatedImage, ReasonAlignment, ReasonReference, ReasonImage, ReasonImageTooLarge,
 		ReasonModelOutput, ReasonUnknownClass, ReasonUnknownRecipe, ReasonPoison, ReasonConflict, ReasonSourceGap, ReasonInvalid,
-		ReasonChangeover, ReasonExpired:
+		ReasonChangeover, ReasonArming, ReasonExpired:
 		return true
 	case ReasonNone, ReasonDefect, ReasonCount, ReasonModelNotReady, ReasonDeadline, ReasonOverloaded, ReasonNotRecorded, ReasonShutdown,
 		ReasonInternal:

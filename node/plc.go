@@ -149,7 +149,7 @@ func (n *Node) openPLC(context.Context) (err error) {
 	for _, s := range c.Text.Stations {
 		cfg.Text[s.Listen] = n.stations.Station(s.Line, s.Station)
 	}
-	if n.plc, err = plc.Listen(cfg, n.log); err != nil { //nolint:contextcheck // its goroutines end with Close
+	if n.plc, err = plc.Listen(cfg, n.log); err != nil {
 		return err
 	}
 	n.onClose(func(context.Context) error { return n.plc.Close() })

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds the Debian packages and the client's archives into build/package, with SBOMs and checksums. See docs/install.md.
+# Builds the Debian packages and the client's archives into build/package, with SBOMs and checksums. See
+# docs/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 unset ASSAY_ONNXRUNTIME_LIB # the pinned one ships

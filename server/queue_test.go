@@ -138,7 +138,9 @@ func TestQueueStream(t *testing.T) {
 	r.request(t, "anna", "PUT /v1/results/"+string(third.ID)+"/claim", "", "")
 	next(watch("li", ""), "status", `"operator":"anna"`)
 	next(watch("otto", ""), "status", `"open":0,"held":0,"claims":[]`)
-	if other := watch("otto", "0"); !other.Scan() || !other.Scan() || other.Text() != "event: health" {
+	other := watch("otto", "0")
+	other.Scan() // skips the first line; after a failure, the next Scan fails too
+	if !other.Scan() || other.Text() != "event: health" {
 		t.Errorf("got %q, want no result of another line", other.Text())
 	}
 

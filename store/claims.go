@@ -17,7 +17,8 @@ func claimWindow(now inspection.Instant) []any {
 }
 
 // Claim takes or renews a claim for inspection.ClaimDuration, unless somebody else has one on the same part. It returns
-// the claim that holds afterwards, and the result as it is then, without heatmap PNGs. ErrNotFound for an unknown result.
+// the claim that holds afterwards, and the result as it is then, without heatmap PNGs. ErrNotFound for an unknown
+// result.
 func (s *Store) Claim(ctx context.Context, c inspection.Claim) (holder inspection.Claim, result inspection.Result, err error) {
 	err = s.w.transact(ctx, func(t *tx) error {
 		r, err := t.find(c.Result)

@@ -219,7 +219,8 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			noError(t, im.Retain(t.Context())) // marking the image as kept may have taken the last pages above the reserve
+			// marking the image as kept may have taken the last pages above the reserve
+			noError(t, im.Retain(t.Context()))
 			st, err := im.Stats(t.Context())
 			if err != nil || st.NotKept != "" {
 				t.Errorf("images are kept, and the status says %q, %v", st.NotKept, err)

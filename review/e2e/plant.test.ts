@@ -1,5 +1,6 @@
 // A shift with a product that has no template: scripts/web.sh e2e plant. Each test goes on from the one before.
-// REVIEW_SCREENSHOTS=DIR saves the views. REVIEW_PHOTOS=DIR takes a set in MVTec AD's layout instead of rendered covers.
+// REVIEW_SCREENSHOTS=DIR saves the views. REVIEW_PHOTOS=DIR takes a set in MVTec AD's layout instead of rendered
+// covers.
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { appendFileSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -197,7 +197,8 @@ func (a *app) demoLine(ctx context.Context, d demoRun) error {
 	a.whereNext(node, d.dir, "demo-board")
 	if !d.faulty {
 		fmt.Fprintf(a.Out, "Two stations go on, and a simulated operator reviews three of four called boards. The line's figures:\n  http://%s/#line\n", node.HTTP)
-		defer a.keepProducing(ctx, d)()
+		stopProducing := a.keepProducing(ctx, d)
+		defer stopProducing()
 	}
 	wait(ctx, d.stay)
 	return verdict

@@ -32,7 +32,8 @@ type StationServiceClient interface {
 	// ARM_PHASE_ARMED. Cancelling before all views have arrived disarms the station, and the part is UNDETERMINED.
 	// When the stream breaks, the last state is void.
 	//
-	// FAILED_PRECONDITION: the station is not in the node's arming.stations. A new request displaces one that still waits.
+	// FAILED_PRECONDITION: the station is not in the node's arming.stations. A new request displaces one that still
+	// waits.
 	Arm(ctx context.Context, in *ArmRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ArmResponse], error)
 }
 
@@ -73,7 +74,8 @@ type StationServiceServer interface {
 	// ARM_PHASE_ARMED. Cancelling before all views have arrived disarms the station, and the part is UNDETERMINED.
 	// When the stream breaks, the last state is void.
 	//
-	// FAILED_PRECONDITION: the station is not in the node's arming.stations. A new request displaces one that still waits.
+	// FAILED_PRECONDITION: the station is not in the node's arming.stations. A new request displaces one that still
+	// waits.
 	Arm(*ArmRequest, grpc.ServerStreamingServer[ArmResponse]) error
 	mustEmbedUnimplementedStationServiceServer()
 }

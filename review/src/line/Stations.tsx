@@ -17,7 +17,8 @@ export function Stations({ data }: { data: LineData }) {
 
 function StationCard({ data, station: { name, figures, frames, parts } }: { data: LineData; station: StationState }) {
   const l = useText(), { t } = useStation(), { now, to } = data.samples
-  // Recipes keep few PASS images, so the last image may be older than the last frame. A pending one is about to be kept.
+  // Recipes keep few PASS images, so the last image may be older than the last frame. A pending one is about to be
+  // kept.
   const last = frames.find(r => r.image?.state !== 'IMAGE_STATE_PENDING') ?? frames.at(0)
   const kept = frames.find(r => r.image?.state === 'IMAGE_STATE_KEPT'), shown = kept ?? last
   const answers = figures?.answers, used = answers?.budgetMs ? answers.p99Ms / answers.budgetMs : 0

@@ -1,4 +1,5 @@
-// What thresholds would have done. thresholds/propose.go does the same, and thresholds/testdata/outcomes.json tests both.
+// What thresholds would have done. thresholds/propose.go does the same, and thresholds/testdata/outcomes.json tests
+// both.
 export interface Thresholds { reviewAt: number; rejectAt: number }
 
 export const truths = ['good', 'defective', 'other_defect', 'undecided'] as const
