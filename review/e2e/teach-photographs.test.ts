@@ -1,4 +1,5 @@
-// Teaching with real images and logins. It runs where INSPECTION_DATA names the folder with teach/solar_mono.
+// Teaching with real images and logins. It is slow, so it runs only by name: scripts/web.sh e2e teach.
+// INSPECTION_DATA names the folder with teach/solar_mono.
 // REVIEW_FINE=DIR teaches grade fine, with the backbone that `make fine MODELS=DIR` wrote.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -7,7 +8,7 @@ import { basename, join, resolve } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { productTexts } from '../src/products/text.ts'
 import type { ListResults } from '../src/wire.ts'
-import { patience, press, startBrowser } from './demo.ts'
+import { full, patience, press, startBrowser } from './demo.ts'
 import { drop, startNode, submit } from './teaching.ts'
 
 const { INSPECTION_DATA: data, REVIEW_FINE: fine, REVIEW_SCREENSHOTS: screenshots } = process.env
@@ -19,7 +20,7 @@ function cells(kind: string, first: number, nth: number): string[] {
   return readdirSync(folder).sort().filter((_, i) => i % nth === first).map(f => join(folder, f))
 }
 
-test.skipIf(!data)('an engineer teaches from photographs, and a reviewer’s false calls are learned', { timeout: 3 * patience }, async () => {
+test.skipIf(!data || !full)('an engineer teaches from photographs, and a reviewer’s false calls are learned', { timeout: 3 * patience }, async () => {
   const dir = mkdtempSync(join(tmpdir(), 'assay-teach-')), control = ['--addr', `unix:${dir}/data/control.sock`]
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
   const node = await startNode(dir, 'access.require=always', ...fine ? [`models.dir=${resolve('..', fine)}`] : [])
@@ -39,15 +40,17 @@ test.skipIf(!data)('an engineer teaches from photographs, and a reviewer’s fal
   }
   const eve = await login('eve', 'engineer'), serial = (file: string) => basename(file, '.png')
   const results = async (query: string) => (await (await eve.request.get(`${address}v1/results?${query}`)).json() as ListResults).results
-  /** Inspects files, and returns those that the model calls. */
+  /** Returns the files that the model calls. They go one by one: their order decides which ones are held out. */
   const called = async (files: string[]) => {
-    const sent = spawnSync('../bin/assay', [...control, 'stream', '--recipe', 'cell', '--budget', '10m', ...files], { encoding: 'utf8', ...slow })
-    const latest = await results(`limit=${files.length}`)
-    return files.filter(f => {
-      const verdict = latest.find(r => r.frame?.serial === serial(f))?.judgements[0].verdict
-      expect(verdict, sent.stderr).toMatch(/PASS|REVIEW/)
-      return verdict !== 'VERDICT_PASS'
-    })
+    const calls: string[] = []
+    for (const f of files) {
+      const sent = spawnSync('../bin/assay', [...control, 'stream', '--recipe', 'cell', '--budget', '10m', f], { encoding: 'utf8', ...slow })
+      expect(sent.status, sent.stderr).toBe(0)
+      const { verdict } = (await results(`serial=${serial(f)}`))[0].judgements[0]
+      expect(verdict).toMatch(/PASS|REVIEW/)
+      if (verdict !== 'VERDICT_PASS') calls.push(f)
+    }
+    return calls
   }
 
   await eve.getByRole('link', { name: p.products }).click()

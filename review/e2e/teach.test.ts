@@ -82,7 +82,8 @@ test('a product is taught from dropped images, a false call is learned, and the 
   expect(readFileSync(join(dir, 'recipes/pump-cover.yaml'), 'utf8')).toMatch(/kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/)
 
   const stamped = covers('stamped'), defective = covers('defective')
-  expect(await inspect('covers', ...stamped.slice(0, 4), ...defective.slice(0, 2))).toEqual(Array(6).fill('REVIEW'))
+  // One by one: the order in which frames are recorded decides which one is held out.
+  for (const f of [...stamped.slice(0, 4), ...defective.slice(0, 2)]) expect(await inspect('covers', f)).toEqual(['REVIEW'])
   await inspect('covers', ...covers('more-good'))
   await page.locator('.verdicts .pass').first().waitFor()
   const waiting = (await results('open=true')).length
@@ -109,7 +110,11 @@ test('a product is taught from dropped images, a false call is learned, and the 
   await audit('proposal')
   await submit(page, p.activate('2'))
   await page.getByText(p.activated('2')).waitFor()
-  expect(await inspect('covers', stamped[5], ...defective.slice(2))).toEqual(['PASS', 'REVIEW', 'REVIEW'])
+  // stamped[4] was neither learned nor compared on. stamped[5] would be called even without its stamp.
+  expect(await inspect('covers', stamped[4], ...defective.slice(2))).toEqual(['PASS', 'REVIEW', 'REVIEW'])
+  const [after, before] = (await results('serial=cover-204')).map(r => Math.max(...r.judgements[0].defects.map(d => d.score)))
+  console.log(`the next stamped cover scores ${before.toFixed(3)} with version 1, and ${after.toFixed(3)} with version 2`)
+  expect(after, 'too near the threshold of 0.5 to pass on every CPU').toBeLessThan(0.48)
   expect(readFileSync(join(dir, 'data/models/pump-cover/2/model.yaml'), 'utf8')).toContain('operators: [Li Na]')
 })
 
