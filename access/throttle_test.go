@@ -29,6 +29,9 @@ func withAnna(t *testing.T, test func(t *testing.T, b *access.Registry)) {
 }
 
 func TestParallelLoginsWaitAlikeForEveryName(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	withAnna(t, func(t *testing.T, b *access.Registry) {
 		for _, name := range []string{"anna", "nobody"} {
 			began := time.Now()

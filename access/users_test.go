@@ -102,6 +102,9 @@ func ended(valid context.Context, t *testing.T) error {
 }
 
 func TestSessionsEnd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	for how, end := range map[string]func(b *access.Registry, token string) error{
 		"log out":             func(b *access.Registry, token string) error { b.LogOut(token); return nil },
 		"the account removed": func(b *access.Registry, _ string) error { return b.RemoveAccount(t.Context(), "root", "anna") },

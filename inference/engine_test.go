@@ -181,6 +181,9 @@ func TestEngineFindsTheOpenTrace(t *testing.T) {
 }
 
 func TestEngineAlignsTheTemplate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	e := newEngine(t, newORT(t), quickModels(t))
 	r := pairRecipe(t)
 	r.Reference.Align, r.Reference.MaxShiftPx = inspection.AlignTranslation, 8
@@ -206,6 +209,9 @@ func TestEngineAlignsTheTemplate(t *testing.T) {
 }
 
 func TestEngineKnowsARepeatedPicture(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	e := newEngine(t, newORT(t), quickModels(t))
 	r := pairRecipe(t)
 	r.Image.RefuseRepeated = true
@@ -231,6 +237,9 @@ func TestEngineKnowsARepeatedPicture(t *testing.T) {
 }
 
 func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	e := newEngine(t, newORT(t), quickModels(t))
 	job := ready(t, e, pairRecipe(t))
 	good := asJPEG(t, board(false))
@@ -299,6 +308,9 @@ func TestPrepareSaysWhatDoesNotFit(t *testing.T) {
 }
 
 func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	e := newEngine(t, newORT(t), quickModels(t))
 	first, second := pairRecipe(t), pairRecipe(t)
 	second.Digest, second.Name = "another", "second"
@@ -347,6 +359,9 @@ func TestInstancesLiveAsLongAsTheyAreNeeded(t *testing.T) {
 // Frames of many callers, some of which leave, some broken: each gets the verdict of its own image, and every
 // reference to a frame's bytes is given back.
 func TestManyCallersGetTheirOwnVerdicts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	e := newEngine(t, newORT(t), shippedModels(t))
 	r := pairRecipe(t)
 	job := ready(t, e, r)

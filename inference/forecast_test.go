@@ -51,6 +51,9 @@ func foretell(t *testing.T, d st.Device, trace []st.Arrival) (errs []time.Durati
 
 // The router goes by forecasts, so they are held to what then happens. Time is virtual.
 func TestForecastsComeTrue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	for _, d := range []st.Device{st.CPU().Slowed(slower), st.GPU().Slowed(slower)} {
 		for _, load := range []float64{0.3, 0.6, 0.9, 1.2} {
 			for _, burst := range []int{1, 6} {

@@ -17,6 +17,9 @@ import (
 
 // The camera was mounted on its side and says so in each file. Two of three have what USB cameras put before a marker.
 func TestEngineJudgesJPEGsAsPeopleSeeThem(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	reg := prometheus.NewRegistry()
 	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, newORT(t), quickModels(t), "node-a", slog.New(slog.DiscardHandler), reg)
 	if err != nil {

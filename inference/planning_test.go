@@ -192,6 +192,9 @@ func TestProfileMeasuresWhatIsNotLoaded(t *testing.T) {
 
 // A graph that is listed and does not run must not keep the good one from judging.
 func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	good, err := shippedModels(t).Get("pcb-pair", "")
 	if err != nil {
 		t.Fatal(err)

@@ -61,6 +61,9 @@ func dataRoot() string {
 // bilinear resize is rounded in another fixed point, by one step of 255 here and there (measured: scores 0.010, boxes
 // 1.4 px at most). Halving by area is exact, and so are the board layers.
 func TestBoxesAndScoresAgreeWithPython(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	const here = "testdata/reference"
 	for _, c := range []struct {
 		file            string

@@ -192,6 +192,9 @@ func (f boardFigures) check(t testing.TB) {
 // A drawn board of 18 tiles, with 200 defects of which each is half a point: as many are found in tiles as in images
 // of their own.
 func TestALargeBoardIsJudgedAsItsCropsAre(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	e := newEngine(t, newORT(t), shippedModels(t))
 	pair := bigBoard(t, 3200, 1600, 200)
 	job := ready(t, e, boardRecipe(templateOf(t, "top", pair.Template)))

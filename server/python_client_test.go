@@ -285,6 +285,9 @@ func withoutJSONNames(file *descriptorpb.FileDescriptorProto) *descriptorpb.File
 
 // A recipe that no node has would have every part undetermined: the client does not begin.
 func TestPythonClientRefusesAnUnknownRecipe(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	d := open(t, nil)
 	args := append([]string{"-m", "assay_camera", "--address", d.GRPCAddr(), "--recipe", "pbc"}, pictureFiles(t, []string{"a"}, 0)...)
 	cmd := pythontest.Command(t.Context(), t, args...)

@@ -53,6 +53,9 @@ func listReaders(t *testing.T) (*Store, map[string]func(context.Context) (int, e
 }
 
 func TestAReaderCancelledInTheMiddleReturnsAllOrNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	_, readers := listReaders(t)
 	for name, read := range readers {
 		began := time.Now()

@@ -74,6 +74,9 @@ func crashChild(dir string) int {
 // SIGKILL leaves the page cache alone, so this is about order and atomicity; that each commit waits for the disk is
 // TestEveryCommitIsSynced's.
 func TestKilledAtAnyMomentLosesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	dir := t.TempDir()
 	acked := [][2]uint64{}
 	next := uint64(1)

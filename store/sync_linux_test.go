@@ -13,6 +13,9 @@ import (
 // TestEveryCommitIsSynced watches the system calls of a process that commits: between a group's last write to the
 // write-ahead log and the acknowledgement there is always a sync of that log that succeeded.
 func TestEveryCommitIsSynced(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	strace, err := exec.LookPath("strace")
 	if err != nil {
 		t.Skip("strace is not installed: apt-get install strace to see the system calls of a commit")

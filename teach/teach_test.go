@@ -68,6 +68,9 @@ func train(t *testing.T, pictures []GoodImage) *Model {
 
 // One bad part among the good ones must not make all that are bad alike pass.
 func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	pictures := append(covers(t, 14), cover(t, 50, parts.MissingPlate))
 	m := train(t, pictures)
 	for i, p := range m.Pictures {

@@ -99,6 +99,9 @@ func TestReloadDuringAnOutageLosesNoRecord(t *testing.T) {
 }
 
 func TestStopDuringAnOutageIsAnError(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	s, _ := offline(t)
 	if err := s.stop(); !errors.Is(err, ErrUnrecorded) {
 		t.Errorf("got %v", err)

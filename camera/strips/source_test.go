@@ -80,6 +80,9 @@ func TestStripsOfAGigECamera(t *testing.T) {
 }
 
 func TestNoMovementOrLossGivesAWrongImage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	for seed := range uint64(1000) {
 		l := noiseLine(scenario{perLine: true, reverse: true, input: seed&1 != 0, loss: 0.05}, seed, 12)
 		l.perLine = seed&2 != 0 // the belt turns anywhere, also where the camera cannot say so

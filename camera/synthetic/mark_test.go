@@ -10,6 +10,9 @@ import (
 // TestMarksAreHarmless: with marks a board has the same defects and, but for grey in the boxes of the marks, the same
 // pixels.
 func TestMarksAreHarmless(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	kinds, clean := map[string]int{}, 0
 	for seed := range uint64(60) {
 		s := Default()

@@ -59,6 +59,9 @@ func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 
 // Only a file that lacks something has a gap in the record, however unevenly its camera was triggered.
 func TestAVideoOfATriggeredCameraIsWhole(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	const shots, left = 12, 6
 	for name, at := range map[string]func(i int) int{ // in steps of 40 ms, the stated rate
 		"even":         func(i int) int { return i },

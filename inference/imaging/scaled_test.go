@@ -120,6 +120,9 @@ func centre(sample []byte, w, channels int) (x, y float64) {
 
 // A spot is found at its place in the frame, decoded in full or smaller, near every edge, for every way to resize.
 func TestScaledDecodeKeepsPlaces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	w, p := newTestWorker(t), newTestPicture(t)
 	type size struct{ w, h, scale int }
 	for _, s := range []size{{1296, 968, 8}, {964, 1292, 4}, {1290, 970, 2}, {1293, 971, 1}} {
@@ -199,6 +202,9 @@ func scaledSpecs() map[string][]Spec {
 }
 
 func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	w, p := newTestWorker(t), newTestPicture(t)
 	for name, im := range samples(t) {
 		if im.Format != inspection.FormatJPEG {

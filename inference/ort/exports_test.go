@@ -301,6 +301,9 @@ func TestDiffer(t *testing.T) {
 // TestTheModelThatShipsTakesBatches, as float32 and as int8: the trial's noise is no image, and its kernels no
 // reference.
 func TestTheModelThatShipsTakesBatches(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	for _, variant := range shipped(t).Manifest.VariantNames() {
 		s, err := newRuntime(t, Config{}).Open(t.Context(), shipped(t), inference.Opening{Variant: variant})
 		if err != nil {

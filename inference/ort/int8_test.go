@@ -35,6 +35,9 @@ var roundings = map[string]float64{"scores": 0.01, "boxes": 2} // boxes in px
 // TestTheQuantisedGraphsThatShipAreExact, also with the kernels that are exact for weights of 7 bits alone, which are
 // the fast ones without VNNI. The yardstick has all optimisations off: float32 holds these integers.
 func TestTheQuantisedGraphsThatShipAreExact(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	repo, err := models.Open(models.Shipped())
 	if err != nil {
 		t.Fatal(err)

@@ -103,6 +103,9 @@ func part(o decode.Output, at int) []float32 {
 }
 
 func TestEveryPlaceOfABatchAnswersAlike(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	s := open(t, newRuntime(t, Config{}), shipped(t))
 	if got := s.BatchSizes(); len(got) != 4 || got[3] != 8 {
 		t.Fatalf("got batch sizes %v, want [1 2 4 8]", got)

@@ -59,6 +59,9 @@ func TestWithoutWideThereIsNoWideBatch(t *testing.T) {
 }
 
 func TestWarmUpsTakeTheirTurn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	var turns []int
 	o := inference.Opening{Leases: 1, Wide: 2, Warm: func(_ context.Context, threads int, run func() error) error {
 		turns = append(turns, threads)

@@ -20,6 +20,9 @@ func judgedAfter(d time.Duration) camera.Outcome {
 
 // A watch runs for months: its sum takes no more memory than that of a day, and is still right.
 func TestTallyOfALongRunIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	const frames, common = 6 * maxSample, 7
 	sum := NewTally()
 	for i := range frames {

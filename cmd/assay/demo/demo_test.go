@@ -14,6 +14,9 @@ import (
 
 // A board that was not judged in time says nothing about what the model finds.
 func TestNotJudgedInTimeIsNotMissed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, 20))
 	if err != nil {
 		t.Fatal(err)
