@@ -65,7 +65,7 @@ test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection
 	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./cmd/assayd
 
 .PHONY: test-short
-test-short: ## The quick tests, about three minutes: no lint, browser, PostgreSQL or end-to-end tests
+test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreSQL or end-to-end tests
 	@scripts/test.sh short
 
 .PHONY: test-learn
