@@ -265,7 +265,12 @@ func (l *smtLine) falseCall(ctx context.Context) error {
 			return nil
 		}
 	}
-	return l.dismissDefects(ctx)
+	if err := l.dismissDefects(ctx); err != nil {
+		return err
+	}
+	// The hop learns of the decision some milliseconds later. An unloader that took any board now would get it as failed.
+	l.until(ctx, func() bool { return l.hop.Waiting().Reason == "" })
+	return ctx.Err()
 }
 
 // dismissDefects records what the page records for the key F.
