@@ -244,13 +244,18 @@ var importRules = []importRule{
 		internal: []string{"inspection", "inference/imaging"},
 		external: []string{"github.com/parquet-go/parquet-go"},
 	},
+	{
+		// Go's monitor thread. C is for a signal handler (ADR 0012).
+		path:     "node/sysmon",
+		external: []string{"C"},
+	},
 	// One running node: all packages but the camera's.
 	{
 		path: "node",
 		internal: []string{
 			"inspection", "proto", "models", "inference", "inference/ort", "inference/imaging", "alarm",
 			"cluster", "custody", "store", "delivery", "server", "review", "access", "catalog", "teach", "learn",
-			"cluster/routing", "arming", "plc", "thresholds", "export",
+			"cluster/routing", "arming", "plc", "thresholds", "export", "node/sysmon",
 		},
 		external: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",

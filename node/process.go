@@ -5,6 +5,8 @@ import (
 	"os"
 	"runtime"
 	"time"
+
+	"github.com/assay-vision/assay/node/sysmon"
 )
 
 // Go's sysmon thread polls every 20 us for goroutines blocked in C or the kernel, to hand off their P. Inference and
@@ -25,8 +27,8 @@ func TuneScheduler(threads int, log *slog.Logger) int {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS((cores+1)/2 + threads)
 	}
-	if err := slowSysmon(sysmonSlack); err != nil {
-		log.Debug("cannot slow down Go's sysmon thread, which costs some CPU", "error", err)
+	if err := sysmon.SetTimerSlack(sysmonSlack); err != nil {
+		log.Info("Go's sysmon thread keeps its polling rate, which costs a few per cent of throughput", "error", err)
 	}
 	return threads
 }

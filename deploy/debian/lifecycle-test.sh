@@ -17,6 +17,10 @@ systemctl -q is-active assayd
 libraries=$(ldd /usr/bin/assayd | wc -l)
 echo "installed and running; lines of ldd: $libraries (at most 25)"
 [ "$libraries" -le 25 ]
+# Benchmarks run as root. The service must get the same tuning in its sandbox (ADR 0012).
+slowed=$(for thread in "/proc/$(property MainPID)"/task/*; do cat "/proc/${thread##*/}/timerslack_ns" || true; done | grep -cx 2000000)
+[ "$slowed" = 1 ]
+echo "Go's sysmon thread is slowed without a privilege"
 systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/assayd.service | tail -n 1
 
 head -c 18 /dev/urandom | base64 | assay users add anna --role admin >/root/users.log

@@ -1,23 +1,50 @@
-package node
+//go:build cgo
+
+package sysmon
 
 import (
+	"errors"
+	"io/fs"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
+
+// unprivileged runs f on a thread without capabilities, as under systemd. The thread ends with it.
+func unprivileged(f func() error) error {
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread()
+		if unix.Gettid() == os.Getpid() { // /proc shows the main thread's rights as the process's, and it never ends
+			defer runtime.UnlockOSThread()
+			done <- unprivileged(f)
+			return
+		}
+		var none [2]unix.CapUserData
+		err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0])
+		if err == nil {
+			err = f()
+		}
+		done <- err
+	}()
+	return <-done
+}
 
 // The one thread that is slowed down must be the monitor, which runs Go's sysmon alone: a worker whose timers are late
 // would be late with answers. It is identified by what it does. Its age says nothing: OpenBLAS starts threads before
 // Go's runtime.
-func TestTheMonitorIsFound(t *testing.T) {
+func TestOnlySysmonGetsTheSlackAndNoPrivilegeIsNeeded(t *testing.T) {
 	if _, err := os.ReadFile("/proc/self/syscall"); err != nil {
 		t.Skipf("the kernel does not say what a thread waits for: %v", err)
 	}
 	const slack = 2345678 * time.Nanosecond
-	if err := slowSysmon(slack); err != nil {
+	if err := unprivileged(func() error { return SetTimerSlack(slack) }); err != nil {
 		t.Fatal(err)
 	}
 	threads, err := os.ReadDir("/proc/self/task")
@@ -27,6 +54,9 @@ func TestTheMonitorIsFound(t *testing.T) {
 	var slowed []string
 	for _, thread := range threads {
 		text, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
+		if errors.Is(err, fs.ErrPermission) {
+			t.Skip("the slack was set, but reading it from another thread needs CAP_SYS_NICE: run as root")
+		}
 		if err == nil && strings.TrimSpace(string(text)) == strconv.Itoa(int(slack)) {
 			slowed = append(slowed, thread.Name())
 		}

@@ -1,4 +1,6 @@
-package node
+//go:build cgo
+
+package sysmon
 
 import (
 	"cmp"
@@ -14,28 +16,19 @@ import (
 	"time"
 )
 
-// slowSysmon sets the timer slack of Go's sysmon thread.
-func slowSysmon(slack time.Duration) error {
-	thread, err := findSysmon()
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(fmt.Sprintf("/proc/%d/timerslack_ns", thread), strconv.AppendInt(nil, slack.Nanoseconds(), 10), 0)
-}
-
 const (
-	// sysmonSearch limits the search for sysmon, which usually takes milliseconds.
-	sysmonSearch = time.Second
-	// sysmonSleeps is how often sysmon must be seen in nanosleep.
-	sysmonSleeps = 20
+	// searchTime limits the search for sysmon, which usually takes milliseconds.
+	searchTime = time.Second
+	// minSleeps is how often sysmon must be seen in nanosleep.
+	minSleeps = 20
 )
 
-// findSysmon returns the id of the sysmon thread: the oldest that calls nanosleep while a goroutine is busy. Worker
+// find returns the id of the sysmon thread: the oldest that calls nanosleep while a goroutine is busy. Worker
 // threads also call it occasionally, but are younger. Threads of C libraries such as OpenBLAS may be older, but use
 // other calls.
-func findSysmon() (int, error) {
+func find() (int, error) {
 	sleeps := map[int]int{}
-	for until := time.Now().Add(sysmonSearch); time.Now().Before(until); {
+	for until := time.Now().Add(searchTime); time.Now().Before(until); {
 		if err := countSleeps(sleeps); err != nil {
 			return 0, err
 		}
@@ -43,11 +36,11 @@ func findSysmon() (int, error) {
 			continue
 		}
 		oldest := slices.MinFunc(slices.Collect(maps.Keys(sleeps)), func(a, b int) int { return cmp.Compare(age(a), age(b)) })
-		if sleeps[oldest] >= sysmonSleeps {
+		if sleeps[oldest] >= minSleeps {
 			return oldest, nil
 		}
 	}
-	return 0, fmt.Errorf("no thread was seen in nanosleep %d times within %v", sysmonSleeps, sysmonSearch)
+	return 0, fmt.Errorf("no thread was seen in nanosleep %d times within %v", minSleeps, searchTime)
 }
 
 // age orders threads by when they were started. Thread ids wrap around, so a negative difference sorts last.
