@@ -389,3 +389,27 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
 		t.Errorf("frames came in the order %v, want %v", got, want)
 	}
 }
+
+// Three hours of a full disk are over 1,024 refusals. A pause computed from 2**1024 would overflow a float.
+func TestPythonClientOutlastsALongOutage(t *testing.T) {
+	d := open(t, nil)
+	var deliveries atomic.Int64
+	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+		if deliveries.Add(1) <= 1100 {
+			return inspection.Answer{}, inspection.ErrDiskFull
+		}
+		return answer(job, inspection.Pass, inspection.ReasonNone), nil
+	}
+	const script = `
+import os, sys, threading, assay_camera
+assay_camera._client.RESEND = (0.0, 0.0)
+threading.excepthook = lambda e: (print(repr(e.exc_value), flush=True), os._exit(1))
+camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb", timeout=300)
+camera.inspect(b"\xff\xd8\xff", budget=300)
+print("lost", camera.close(300))
+`
+	out, err := pythontest.Command(t.Context(), t, "-c", script, d.GRPCAddr()).Output()
+	if err != nil || string(out) != "lost 0\n" || deliveries.Load() <= 1100 {
+		t.Errorf("after %d deliveries: %v, %s; want the frame recorded at the 1,101st", deliveries.Load(), err, out)
+	}
+}

@@ -59,7 +59,7 @@ class _Frame:
     def __init__(self, header: pb.FrameHeader, image: bytes, taken: float, deadline: float) -> None:
         self.header, self.image, self.taken, self.deadline = header, image, taken, deadline
         self.attempt = 1  # deliveries that ended without an answer, plus one
-        self.refusals = 0  # answers that were not recorded
+        self.pause = RESEND[0]  # after the next answer that was not recorded
         self.not_before = 0.0
         self.sent = False  # on the stream of now, and without an answer
         self.verdict: Verdict | None = None
@@ -306,8 +306,8 @@ class Camera:
             log.error("frame %d: %s", answer.seq, answer.judgement.detail)
             self._drop(frame, "INVALID", answer.judgement.detail)
         else:
-            frame.not_before = time.monotonic() + min(RESEND[0] * 2**frame.refusals, RESEND[1])
-            frame.refusals += 1
+            frame.not_before = time.monotonic() + frame.pause
+            frame.pause = min(2 * frame.pause, RESEND[1])
 
     def _receive(self, link: _Link, message: pb.InspectResponse) -> None:
         link.quiet = 0
