@@ -3,8 +3,10 @@
 package node_test
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,6 +21,23 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
+
+// postThenRead sends the whole body before it reads the answer, as Python's clients do and Go's does not.
+func postThenRead(addr, path string, body []byte) (code int, _ error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	if _, err := fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", path, addr, len(body), body); err != nil {
+		return 0, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		return 0, err
+	}
+	return response.StatusCode, response.Body.Close()
+}
 
 // `make test-clients` compares the numbers with ONNX Runtime's own, through the real clients.
 func TestServedModelsRunOnTensors(t *testing.T) {
@@ -69,6 +88,9 @@ func TestServedModelsRunOnTensors(t *testing.T) {
 	}
 	if _, err := infer(black); status.Code(err) != codes.ResourceExhausted {
 		t.Errorf("beyond the limit of calls: %v", err)
+	}
+	if code, err := postThenRead(h.HTTPAddr(), "/v2/models/pcb-pair/infer", make([]byte, 32<<20)); code != http.StatusServiceUnavailable {
+		t.Errorf("beyond the limit of calls, by REST: %d, %v", code, err)
 	}
 	for _, call := range open {
 		_ = call.CloseSend()

@@ -44,6 +44,8 @@ func (s *Server) routeInference(mux *router) {
 		}))
 		mux.HandleFunc("POST "+model+"/infer", func(w http.ResponseWriter, r *http.Request) {
 			if err := s.handleInfer(w, r); err != nil {
+				// A client that is still sending would see a reset instead of the error. The read time-out ends this.
+				_, _ = io.Copy(io.Discard, r.Body)
 				s.failHTTP(w, r, err)
 			}
 		})
@@ -65,13 +67,11 @@ func (s *Server) handleInfer(w http.ResponseWriter, r *http.Request) error {
 	if err := s.admitInfer(r.Context()); err != nil {
 		return err
 	}
-	// The body comes first: a client that is still sending would see a reset instead of the error.
 	body, err := io.ReadAll(io.LimitReader(r.Body, int64(s.cfg.MaxFrameBytes)+1))
 	if err != nil {
 		return fmt.Errorf("%w: the body did not arrive whole: send it again", inspection.ErrInvalid)
 	}
 	if len(body) > s.cfg.MaxFrameBytes {
-		_, _ = io.Copy(io.Discard, r.Body) // until the read time-out
 		return errBodyTooLarge
 	}
 	name, version := r.PathValue("name"), r.PathValue("version")
