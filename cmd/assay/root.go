@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
@@ -86,9 +85,6 @@ func versionCommand() *cobra.Command {
 		},
 	}
 }
-
-// silent is a bar that is not shown.
-func silent() *progressbar.ProgressBar { return progressbar.DefaultSilent(-1) }
 
 // with calls one service of the node; doing prefixes its errors.
 func with[Client any](a *app, cmd *cobra.Command, doing string, client func(grpc.ClientConnInterface) Client, call func(context.Context, Client) error) error {

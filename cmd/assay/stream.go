@@ -90,7 +90,7 @@ const streamHelp = "Send images to a node as a camera does. The source is a fold
 func (a *app) stream(ctx context.Context, s *camera.Stream, src cli.Stamped, quiet bool) error {
 	bar := cli.Progress(src.Len(), "stream")
 	if !quiet && term.IsTerminal(int(os.Stdout.Fd())) {
-		bar = silent() // the rows show the progress
+		bar = cli.NoProgress() // the rows show the progress
 	}
 	sum := cli.NewTally()
 	stopNotices := stillWaiting(s)

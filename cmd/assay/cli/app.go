@@ -99,11 +99,18 @@ func (a *App) Table(header string, rows func(w io.Writer)) error {
 // Progress shows a bar on a terminal, and nothing elsewhere. total -1: not known.
 func Progress(total int, what string) *progressbar.ProgressBar {
 	if !term.IsTerminal(int(os.Stderr.Fd())) {
-		return progressbar.DefaultSilent(int64(total), what)
+		return NoProgress()
 	}
 	return progressbar.NewOptions(total, progressbar.OptionSetDescription(what), progressbar.OptionSetWriter(os.Stderr),
 		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString("frames"), progressbar.OptionThrottle(100*time.Millisecond),
-		progressbar.OptionClearOnFinish(), progressbar.OptionFullWidth())
+		progressbar.OptionClearOnFinish(), progressbar.OptionFullWidth(),
+		// The spinner moves with each frame. The timer of progressbar 3.19.1 reads the bar without its lock.
+		progressbar.OptionSetSpinnerChangeInterval(0))
+}
+
+// NoProgress returns a bar that shows nothing.
+func NoProgress() *progressbar.ProgressBar {
+	return progressbar.NewOptions(-1, progressbar.OptionSetWriter(io.Discard), progressbar.OptionSetVisibility(false))
 }
 
 // Self returns this program's path, relative if it is below the working directory.
