@@ -79,7 +79,14 @@ func (r *PeerResults) Table(w io.Writer) {
 		{"---", func(PeerColumn) string { return "---" }},
 		{fmt.Sprintf("frames/s, %d in flight", inFlight), func(c PeerColumn) string { return median("%.0f", c.Rates) }},
 		{"ours / it, same round", func(c PeerColumn) string { return median("%.2f", over(ours.Rates, c.Rates)) }},
-		{"the same, it with scaled decoding too", func(c PeerColumn) string { return median("%.2f", over(ours.Rates, c.Scaled)) }},
+		{"its 90 % confidence interval", func(c PeerColumn) string {
+			low, high, ok := medianInterval(over(ours.Rates, c.Rates))
+			if !ok || c.Name == ours.Name {
+				return "-"
+			}
+			return fmt.Sprintf("%.2f to %.2f", low, high)
+		}},
+		{"ours / it, it with scaled decoding too", func(c PeerColumn) string { return median("%.2f", over(ours.Rates, c.Scaled)) }},
 		{"server CPU, ms a frame", func(c PeerColumn) string { return median("%.1f", c.CPU) }},
 		{fmt.Sprintf("right within %v, Poisson at %v of ours", peerBudget, peerLoad), func(c PeerColumn) string { return median("%.2f", c.InTime) }},
 		{"memory under load, MB (PSS)", func(c PeerColumn) string {

@@ -175,8 +175,8 @@ func TestDrawnStripsHaveSeveralClasses(t *testing.T) {
 // A peer that is not there is named, and the others are compared.
 func TestResultsNameWhatIsMissing(t *testing.T) {
 	r := PeerResults{Date: "2026-01-02T00:00:00Z", CPU: "Some CPU", Columns: []PeerColumn{
-		{Name: "ours", Rates: []float64{200, 300, 310}, CPU: []float64{5, 5, 5}, InTime: []float64{1, 1, 1}, Memory: 150e6},
-		{Name: "other 1.0", Rates: []float64{100, 100, 100}, Scaled: []float64{200, 200, 200}, Setting: "WORKERS=2"},
+		{Name: "ours", Rates: []float64{200, 300, 310, 250, 320}, CPU: []float64{5, 5, 5}, InTime: []float64{1, 1, 1}, Memory: 150e6},
+		{Name: "other 1.0", Rates: []float64{100, 100, 100, 100, 100}, Scaled: []float64{200, 200, 200}, Setting: "WORKERS=2"},
 		{Name: "gone 2.0", Missing: "no such package"},
 	}}
 	path, err := r.Write(t.TempDir())
@@ -186,7 +186,8 @@ func TestResultsNameWhatIsMissing(t *testing.T) {
 	var text bytes.Buffer
 	r.Text(&text)
 	for _, want := range []string{
-		"| frames/s, 16 in flight | 300 | 100 | - |", "| ours / it, same round | 1.00 | 3.00 | - |", "| the same, it with scaled decoding too | - | 1.50 | - |",
+		"| frames/s, 16 in flight | 300 | 100 | - |", "| ours / it, same round | 1.00 | 3.00 | - |", "| ours / it, it with scaled decoding too | - | 1.50 | - |",
+		"| its 90 % confidence interval | - | 2.00 to 3.20 | - |",
 		"gone 2.0 has no figures: no such package", "BenchmarkPeers/other_1.0 1 100 frames/s",
 	} {
 		if !strings.Contains(text.String(), want) {

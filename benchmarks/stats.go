@@ -54,6 +54,20 @@ func spreadOf(values []float64) spread {
 	return spread{middle, v[0], v[len(v)-1]}
 }
 
+// medianInterval returns a confidence interval of at least 90 % for the median of independent values. It is the sign
+// test's, so it assumes no distribution. ok is false for fewer than five values, which give none.
+func medianInterval(values []float64) (low, high float64, ok bool) {
+	v, n := slices.Sorted(slices.Values(values)), len(values)
+	// exactly is the chance that just k values lie below the median, atMost that no more do.
+	exactly := math.Pow(0.5, float64(n))
+	for k, atMost := 0, exactly; atMost <= 0.05 && k < n/2; k++ {
+		low, high, ok = v[k], v[n-1-k], true
+		exactly *= float64(n-k) / float64(k+1)
+		atMost += exactly
+	}
+	return low, high, ok
+}
+
 // judged is what a list of pairs comes to.
 type judged struct {
 	figure spread // of the pairs that are not void

@@ -286,3 +286,17 @@ func TestAnEntryBehindAPieceOfTheCollectorsLineIsRead(t *testing.T) {
 		}
 	}
 }
+
+// The ranks are those of the sign test's table at 5 % on each side.
+func TestMedianIntervalNarrowsWithMoreValues(t *testing.T) {
+	for n, rank := range map[int]int{0: 0, 4: 0, 5: 1, 7: 1, 8: 2, 20: 6, 40: 15} {
+		var values []float64
+		for v := n; v > 0; v-- {
+			values = append(values, float64(v))
+		}
+		low, high, ok := medianInterval(values)
+		if ok != (rank > 0) || ok && (low != float64(rank) || high != float64(n+1-rank)) {
+			t.Errorf("1 to %d: got %v to %v, %v; want rank %d from each end", n, low, high, ok, rank)
+		}
+	}
+}
