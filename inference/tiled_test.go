@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
@@ -127,11 +128,10 @@ func tiledEngine(t *testing.T, s *spots, threads int) (*Engine, func(im inspecti
 	}
 	ref, err := e.Prepare(context.Background(), r)
 	quiet(t, err)
-	seq := uint64(0)
+	var seq atomic.Uint64
 	return e, func(im inspection.Image) inspection.Job {
-		seq++
 		return inspection.Job{
-			Frame:  inspection.Frame{Key: inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq}, Attempt: 1, Recipe: "r", Image: im},
+			Frame:  inspection.Frame{Key: inspection.FrameKey{Line: "l", Station: "s", Camera: "c", Session: "01J", Seq: seq.Add(1)}, Attempt: 1, Recipe: "r", Image: im},
 			Recipe: r, Model: ref,
 		}
 	}
