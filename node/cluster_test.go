@@ -198,9 +198,13 @@ func TestAnotherNodeJudgesAndHomeRecords(t *testing.T) {
 	s := a.camera("cam-1", nil)
 	var forwarded inspection.Judgement
 	nodetest.Until(t, "b judges frames of a", func() error {
-		var tickets []*camera.Ticket
+		var burst []inspection.Frame // rendered first: that may take longer than judging, and then no frame would wait
 		for i := range 6 {
-			tickets = append(tickets, a.send(s, a.board(i, inspection.FormatPNG)))
+			burst = append(burst, a.board(i, inspection.FormatPNG))
+		}
+		var tickets []*camera.Ticket
+		for _, frame := range burst {
+			tickets = append(tickets, a.send(s, frame))
 		}
 		for _, ticket := range tickets {
 			o := a.settled(ticket)

@@ -45,6 +45,13 @@ type desk struct {
 	drops     []inspection.Drop
 }
 
+// setHook is for a client in another process: the race detector does not see that its calls come later.
+func (d *desk) setHook(hook func(context.Context, inspection.Job) (inspection.Answer, error)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.hook = hook
+}
+
 func answer(job inspection.Job, v inspection.Verdict, reason inspection.Reason) inspection.Answer {
 	source := inspection.SourceModel
 	if v != inspection.Pass && reason != inspection.ReasonDefect {

@@ -13,12 +13,12 @@ import (
 func TestPythonClientStatesAnImagesAge(t *testing.T) {
 	d := open(t, nil)
 	var refused atomic.Bool
-	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Serial == "kept" && !refused.Swap(true) {
 			return inspection.Answer{}, inspection.ErrOverloaded
 		}
 		return answer(job, inspection.Pass, inspection.ReasonNone), nil
-	}
+	})
 	const script = `
 import sys, time, assay_camera
 assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one

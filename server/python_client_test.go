@@ -36,12 +36,12 @@ func TestPythonClient(t *testing.T) {
 		c.Node = "node-2"
 	})
 	scene := newScene()
-	second.desk.hook = scene.judge
+	second.desk.setHook(scene.judge)
 	// the first answers wait until all credits are used: a client that ignores them is found out
 	var full sync.WaitGroup
 	full.Add(3)
 	var arrived atomic.Int64
-	first.desk.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+	first.desk.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Serial == "killer" { // the node dies with this frame, and maybe others, unanswered
 			scene.dying.Do(func() {
 				gone, cancel := context.WithCancel(context.Background())
@@ -61,7 +61,7 @@ func TestPythonClient(t *testing.T) {
 			<-time.After(100 * time.Millisecond) // one that took the second welcome for new credits would use them now
 		}
 		return scene.judge(ctx, job)
-	}
+	})
 
 	args := []string{"--address", first.GRPCAddr(), "--recipe", "pcb", "--view", "top", "--budget", "5", "--at-once", "8"}
 	var serials []string
@@ -114,14 +114,14 @@ func TestPythonClientDeadline(t *testing.T) {
 			return inspection.ErrDiskFull
 		}
 	}
-	d.desk.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
+	d.desk.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		select {
 		case <-told: // the model's answer comes only after the camera signalled its fallback
 			return answer(job, inspection.Pass, inspection.ReasonNone), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, ctx.Err()
 		}
-	}
+	})
 	args := append([]string{"--address", d.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"}, pictureFiles(t, []string{"slow"}, 0)...)
 	got := run(t, 3, args...)["slow.jpg"]
 	if got.Verdict != "REVIEW" || got.By != "camera" || got.MS < 450 {
@@ -347,10 +347,10 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 func TestPythonClientSendsLateFramesLast(t *testing.T) {
 	gate := make(chan struct{})
 	d := open(t, func(c *server.Config) { c.Credits = 1 })
-	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		<-gate
 		return answer(job, inspection.Pass, inspection.ReasonNone), nil
-	}
+	})
 	const script = `
 import sys, threading, time, assay_camera
 with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb") as camera:
@@ -394,12 +394,12 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
 func TestPythonClientOutlastsALongOutage(t *testing.T) {
 	d := open(t, nil)
 	var deliveries atomic.Int64
-	d.desk.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+	d.desk.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 		if deliveries.Add(1) <= 1100 {
 			return inspection.Answer{}, inspection.ErrDiskFull
 		}
 		return answer(job, inspection.Pass, inspection.ReasonNone), nil
-	}
+	})
 	const script = `
 import os, sys, threading, assay_camera
 assay_camera._client.RESEND = (0.0, 0.0)
