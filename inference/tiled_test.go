@@ -347,8 +347,11 @@ func TestATileThatFailsFailsItsFrameOnce(t *testing.T) {
 			s := &spots{takes: 10 * ms}
 			e, job := tiledEngine(t, s, 2)
 			j, err := e.Inspect(context.Background(), job(c.image))
-			if !errors.Is(err, c.want) || j.Verdict == inspection.Pass || s.ran > c.most {
-				t.Errorf("%s: got %s, %v after %d samples; want %v after %d at most", c.name, j.Verdict, err, s.ran, c.want, c.most)
+			s.mu.Lock() // a run may outlast its frame
+			ran := s.ran
+			s.mu.Unlock()
+			if !errors.Is(err, c.want) || j.Verdict == inspection.Pass || ran > c.most {
+				t.Errorf("%s: got %s, %v after %d samples; want %v after %d at most", c.name, j.Verdict, err, ran, c.want, c.most)
 			}
 			if err != nil && errors.Is(err, context.Canceled) {
 				t.Errorf("%s: got %v, want the fault itself and not what it ended", c.name, err)
