@@ -1,4 +1,4 @@
-import { memo, useEffect, useMemo, useState, useSyncExternalStore, type MouseEvent } from 'react'
+import { memo, useEffect, useLayoutEffect, useMemo, useState, useSyncExternalStore, type MouseEvent } from 'react'
 import { Banner } from './Banner.tsx'
 import { OverruleDialog, StaleDialog } from './Conflicts.tsx'
 import { StationContext, type Shared } from './context.ts'
@@ -31,7 +31,7 @@ export function App({ station }: { station: Station }) {
   const [name, setName] = useState(operator)
   // The author is the name that this tab shows, whatever another tab stores. A typed name ends with its shift.
   const who = me ? me.name || (operator() && name) : ''
-  useEffect(() => station.setAuthor(who), [station, who])
+  useLayoutEffect(() => station.setAuthor(who), [station, who]) // a name on the screen is the one that decides
   const route = useRoute(), mayTeach = isEngineer(me) && !me?.lines.length
   const offered = <T extends Pick<Action, 'allowed'>>(all: T[]) => all.filter(v => me && (v.allowed?.(me) ?? true))
   const view = offered(views).find(v => v.name === route.view), [action, setAction] = useState<Action>()

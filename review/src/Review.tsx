@@ -1,4 +1,4 @@
-import { memo, useEffect, useState } from 'react'
+import { memo, useEffect, useLayoutEffect, useState } from 'react'
 import { useStation } from './context.ts'
 import { Help, MissedDialog, NoteDialog } from './dialogs.tsx'
 import { Empty } from './Empty.tsx'
@@ -90,7 +90,7 @@ export function Review() {
 /** A hidden tab, a locked screen and another view keep no part from the others. */
 function useAttendance(deciding: boolean): void {
   const { station } = useStation()
-  useEffect(() => {
+  useLayoutEffect(() => { // the claim is asked for before the keys look ready
     const changed = () => station.attend(deciding && !document.hidden)
     changed()
     addEventListener('visibilitychange', changed)

@@ -57,7 +57,9 @@ export class Claims {
 
   /** Who else is at a result, by its id, given the claims that the stream lists. */
   others(listed: Claim[], operator: string): Map<string, string> {
-    const others = new Map(listed.filter(c => c.client !== this.client || c.operator !== operator).map(c => [c.resultId, c.operator]))
+    // After a reload the claims can come before the operator's name. This screen's claims are its own until then.
+    const isOwn = (c: Claim) => c.client === this.client && (!operator || c.operator === operator)
+    const others = new Map(listed.filter(c => !isOwn(c)).map(c => [c.resultId, c.operator]))
     for (const [id, { by, at }] of this.denied) {
       if (others.has(by.resultId) || performance.now() - at < streamLag) others.set(id, by.operator)
       else this.denied.delete(id)

@@ -6,12 +6,13 @@ export function useMe(): [Me | null | undefined, (me: Me) => void] {
   const [me, setMe] = useState<Me | null>()
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout>, over = false
-    const stranger = () => setMe(null)
+    const askLater = () => { clearTimeout(timer); timer = setTimeout(() => void ask(), 2000) }
+    const stranger = () => { setMe(null); askLater() } // the refused request may be older than the login
     const ask = async () => {
       const got = await user.me().catch(() => undefined)
       if (over) return
       if (got) setMe(got)
-      else timer = setTimeout(() => void ask(), 2000) // it is away, or the user logs in meanwhile
+      else askLater() // it is away, or the user logs in meanwhile
     }
     addEventListener(loginWanted, stranger)
     const again = () => { clearTimeout(timer); void ask() }

@@ -204,6 +204,17 @@ test('the second person gets the next part, and no key counts before the claim i
   expect(node.words('a')).toEqual([])
 })
 
+test('a reload returns to its own claimed part, even if the claims come before the name', async () => {
+  const node = fakeNode([result('a', 1), result('b', 2), result('c', 3)]), session = storage(), s = new Station(node, storage(), session)
+  const claims = [{ resultId: 'a', operator: 'Anna', client: 'other' }, { resultId: 'b', operator: 'Li Na', client: session.getItem('assay.client')! }]
+  s.start()
+  node.streams[0].status({ open: 3, held: 0, claims })
+  await soon(() => expect(s.snapshot().loading).toBe(false))
+  expect(s.snapshot().current?.id).toBe('b')
+  s.setAuthor('Wang') // the next shift at the same screen
+  expect([...s.snapshot().others.values()]).toEqual(['Anna', 'Li Na'])
+})
+
 test('a claim is renewed, and kept until its decision is recorded', async () => {
   const node = fakeNode([result('a', 1)]), s = await begin(node)
   vi.useFakeTimers()
