@@ -6,10 +6,10 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Browser } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { ListResults } from '../src/wire.ts'
-import { patience, press, startBrowser, unmeasured } from './demo.ts'
+import { hold, newContext, patience, press, startBrowser, unmeasured } from './demo.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-access-')), data = join(dir, 'data')
 const assay = (args: string[], input = '') =>
@@ -34,7 +34,7 @@ beforeAll(async () => {
   const pictures = readdirSync(join(dir, 'set/images')).filter(f => f.endsWith('.jpg')).map(f => join(dir, 'set/images', f))
   for (const line of ['L3', 'L4']) assay(['stream', '--recipe', 'rendered-detect', '--reference', 'test-p00', '--line', line, ...pictures])
   for (const name of ['anna', 'li']) assay(['users', 'add', name, '--role', 'reviewer', '--line', 'L3'], 'correct horse\n')
-}, patience)
+})
 afterAll(async () => {
   await browser?.close()
   if (node && node.exitCode === null) {
@@ -43,11 +43,16 @@ afterAll(async () => {
     await ended
   }
   rmSync(dir, { recursive: true, force: true })
-}, patience)
+})
 
-test('a person logs in, sees only their line, and logs out', { timeout: patience }, async () => {
-  const context = await browser.newContext({ ignoreHTTPSErrors: true })
-  context.setDefaultTimeout(patience)
+/** Waits for the reload that follows: the old page may ask for a password too, in its last moment. */
+async function logout(page: Page): Promise<void> {
+  await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Log out' }).click()])
+  await page.getByPlaceholder('Password').waitFor()
+}
+
+test('a person logs in, sees only their line, and logs out', async () => {
+  const context = await newContext(browser, { ignoreHTTPSErrors: true })
   const page = await context.newPage(), asked = async (path: string, init?: RequestInit) => page.evaluate(async ([p, i]) => {
     const r = await fetch(p, i)
     return { status: r.status, text: await r.text() }
@@ -76,15 +81,27 @@ test('a person logs in, sees only their line, and logs out', { timeout: patience
   expect(said.status).toBe(403)
 
   await page.locator('button.me').click()
-  await page.getByRole('button', { name: 'Log out' }).click()
-  await page.getByPlaceholder('Password').waitFor()
+  await logout(page)
   expect((await asked(`/v1/results/${own.id}/image`)).status).toBe(401)
   await context.close()
 })
 
-test('another site can neither read nor act for who is logged in', { timeout: patience }, async () => {
-  const context = await browser.newContext({ ignoreHTTPSErrors: true })
-  context.setDefaultTimeout(patience)
+test('a refusal from before the login does not ask for the password for good', async () => {
+  const context = await newContext(browser, { ignoreHTTPSErrors: true }), page = await context.newPage()
+  await context.request.post(`${address}v1/login`, { data: { name: 'anna', password: 'correct horse' } })
+  const late = await hold(page, '**/v1/recipes/**')
+  await page.goto(`${address}?lang=en`)
+  await page.locator('button.me').waitFor()
+  const again = await hold(page, '**/v1/me')
+  await (await late()).fulfill({ status: 401, json: { message: 'no valid credential' } })
+  await page.getByPlaceholder('Password').waitFor()
+  await (await again()).continue()
+  await page.locator('button.me').waitFor()
+  await context.close()
+})
+
+test('another site can neither read nor act for who is logged in', async () => {
+  const context = await newContext(browser, { ignoreHTTPSErrors: true })
   const login = await context.request.post(`${address}v1/login`, { data: { name: 'anna', password: 'correct horse' } })
   expect(login.status()).toBe(200)
   // A page of another server on this machine, which the browser lets call the node: the node itself must refuse.
@@ -100,18 +117,13 @@ test('another site can neither read nor act for who is logged in', { timeout: pa
   await context.close()
 })
 
-test('a waiting decision outlasts a logout, and is sent by its author alone', { timeout: patience }, async () => {
-  const context = await browser.newContext({ ignoreHTTPSErrors: true })
-  context.setDefaultTimeout(patience)
+test('a waiting decision outlasts a logout, and is sent by its author alone', async () => {
+  const context = await newContext(browser, { ignoreHTTPSErrors: true })
   const page = await context.newPage()
   const login = async (name: string) => {
     await page.getByPlaceholder('Name').fill(name)
     await page.getByPlaceholder('Password').fill('correct horse')
     await page.keyboard.press('Enter')
-  }
-  const logout = async () => {
-    await page.getByRole('button', { name: 'Log out' }).click()
-    await page.getByPlaceholder('Password').waitFor()
   }
   const recorded = async () => ((await (await context.request.get(`${address}v1/results`)).json() as Partial<ListResults>).results ?? [])
     .flatMap(r => r.dispositions.map(d => `${d.kind} by ${d.operator}`)).sort()
@@ -121,7 +133,7 @@ test('a waiting decision outlasts a logout, and is sent by its author alone', { 
   await press(page, 'Shift+KeyD')
   await page.locator('button.me').click()
   await page.getByText('Decisions not recorded yet: 1.').waitFor()
-  await logout()
+  await logout(page)
   await page.unroute('**/dispositions')
 
   await login('li')
@@ -129,7 +141,7 @@ test('a waiting decision outlasts a logout, and is sent by its author alone', { 
   await press(page, 'ArrowDown', 'KeyS')
   await expect.poll(recorded, { timeout: patience }).toEqual(['inconclusive by li'])
   await page.locator('button.me').click()
-  await logout()
+  await logout(page)
 
   await login('anna')
   await expect.poll(recorded, { timeout: patience }).toEqual(['inconclusive by li', 'judged_bad by anna'])

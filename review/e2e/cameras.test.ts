@@ -59,12 +59,12 @@ beforeAll(async () => {
   page = await newPage(demo, '', { viewport: { width: 390, height: 900 }, colorScheme: 'dark', hasTouch: true })
   page.on('pageerror', error => errors.push(error))
   await page.goto(/http\S+/.exec(`${line}`)![0])
-}, patience)
+})
 
 afterAll(async () => {
   agent?.kill('SIGKILL')
   await demo?.end()
-}, patience)
+})
 
 test('the focus figure follows the lens and its peak is held', async () => {
   const near = await shoot(1.5)

@@ -8,14 +8,15 @@ import { listed, newPage, patience, press, startDemo, type Demo } from './demo.t
 let demo: Demo
 /** More for figures of a whole shift: REVIEW_BOARDS=200 scripts/web.sh e2e decide. */
 const boards = Number(process.env.REVIEW_BOARDS ?? 12)
-beforeAll(async () => { demo = await startDemo(boards, process.env) }, patience) // as a user starts it
-afterAll(() => demo?.end(), patience)
+beforeAll(async () => { demo = await startDemo(boards, process.env) }) // as a user starts it
+afterAll(() => demo?.end())
 
-test('a defect that was missed is drawn, named and recorded, and can be taken back', { timeout: patience }, async () => {
+test('a defect that was missed is drawn, named and recorded, and can be taken back', async () => {
   const page = await newPage(demo, 'Li Na')
   await page.goto(`${demo.address}?lang=en`)
   await page.locator('.def[aria-current=true]').waitFor()
   await page.locator('.pic img').first().waitFor()
+  await page.locator('.big .track').waitFor() // the recipe has come, which numbers the classes
   const serial = await page.getByTestId('serial').textContent(), stored = async () => (await listed(demo, `serial=${serial}`)).results[0]
   const pane = (await page.locator('.pane').first().boundingBox())!, x = pane.x + pane.width / 2, y = pane.y + pane.height / 2
   await press(page, 'e')
@@ -44,7 +45,7 @@ test('a defect that was missed is drawn, named and recorded, and can be taken ba
   await page.context().close()
 })
 
-test('all boards of the demo are decided by keyboard', { timeout: patience }, async () => {
+test('all boards of the demo are decided by keyboard', async () => {
   const page = await newPage(demo)
   const faults: string[] = []
   page.on('pageerror', e => faults.push(e.message))
@@ -68,7 +69,7 @@ test('all boards of the demo are decided by keyboard', { timeout: patience }, as
       await shows(page, 'left', total - board - 1)
       await press(page, 'u')
       await shows(page, 'left', total - board)
-      expect(await page.getByTestId('serial').textContent()).toBe(serial)
+      await shows(page, 'serial', serial)
       await press(page, words.at(-1) === 'real' ? 'd' : 'f')
     }
     meant.set(serial, words)
@@ -89,7 +90,7 @@ test('all boards of the demo are decided by keyboard', { timeout: patience }, as
 
 let keys = 0
 
-const shows = (page: Page, id: string, text: number) => expect.poll(() => page.getByTestId(id).textContent(), { timeout: patience }).toBe(`${text}`)
+const shows = (page: Page, id: string, text: number | string) => expect.poll(() => page.getByTestId(id).textContent(), { timeout: patience }).toBe(`${text}`)
 
 /** Decides the board that is shown by the truth: D for as many defects of a class as were planted, F for the others. */
 async function decide(page: Page): Promise<{ serial: string; words: string[] }> {

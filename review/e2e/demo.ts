@@ -3,13 +3,20 @@ import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
-import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core'
+import { chromium, type Browser, type BrowserContext, type BrowserContextOptions, type Page, type Route } from 'playwright-core'
+import { vi } from 'vitest'
 import { quiet } from '../src/scanner.ts'
 import { dwell } from '../src/sight.ts'
 import type { ListResults } from '../src/wire.ts'
 
 /** For what hangs: a busy machine is slow, and that is no fault. Milliseconds. */
 export const patience = Number(process.env.REVIEW_PATIENCE ?? 15 * 60_000)
+
+// A test outlasts each of its waits, so that the error names the line that hangs.
+vi.setConfig({ testTimeout: 2 * patience, hookTimeout: 2 * patience })
+
+/** Up to so many milliseconds are added to some of the page's requests, to bring out what depends on their order. */
+const jitter = Number(process.env.REVIEW_JITTER ?? 0)
 
 /** A file that is run by its name is run at full size. */
 export const full = !!process.env.REVIEW_FULL
@@ -77,14 +84,34 @@ export async function startDemo(boards: number, env = unmeasured, faulty = true)
 /** "2 short, 1 open", as the demo writes it. */
 const counted = (text: string) => new Map([...text.matchAll(/(\d+) ([\w-]+)/g)].map(m => [m[2], Number(m[1])] as const))
 
-/** A page of a browser that has never been here. With a name, somebody has already said who decides. */
-export async function newPage(demo: Pick<Demo, 'browser'>, name = '', options: BrowserContextOptions = {}): Promise<Page> {
-  const context = await demo.browser.newContext({ viewport: { width: 1280, height: 1024 }, ...options })
+/** A browser profile that has never been here. */
+export async function newContext(browser: Browser, options: BrowserContextOptions): Promise<BrowserContext> {
+  const context = await browser.newContext(options)
   context.setDefaultTimeout(patience)
+  if (jitter) {
+    await context.addInitScript(most => {
+      const send = fetch, pause = () => Math.random() < 0.3 && new Promise(go => setTimeout(go, Math.random() * most))
+      window.fetch = async (...request) => { await pause(); return send(...request).finally(pause) }
+    }, jitter)
+  }
+  return context
+}
+
+/** A page in a new context. With a name, somebody has already said who decides. */
+export async function newPage(demo: Pick<Demo, 'browser'>, name = '', options: BrowserContextOptions = {}): Promise<Page> {
+  const context = await newContext(demo.browser, { viewport: { width: 1280, height: 1024 }, ...options })
   if (name) await context.addInitScript(who => localStorage.setItem('assay.operator', `${Date.now()} ${who}`), name)
   // A context that is closed leaves its claim behind. The same person's next page takes it over.
   await context.addInitScript(() => { if (location.host) sessionStorage.setItem('assay.client', 'test') })
   return context.newPage()
+}
+
+/** Holds back the next request that matches. Returns the function that waits for it. */
+export async function hold(page: Page, url: string): Promise<() => Promise<Route>> {
+  let caught!: (r: Route) => void
+  const held = new Promise<Route>(found => { caught = found })
+  await page.route(url, caught, { times: 1 })
+  return () => held
 }
 
 export const listed = async (demo: Pick<Demo, 'address'>, query: string) => await (await fetch(`${demo.address}v1/results?${query}`)).json() as ListResults

@@ -2,13 +2,13 @@
 import { spawn } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ListResults } from '../src/wire.ts'
-import { patience, press, startBrowser, unmeasured } from './demo.ts'
+import { newPage, patience, press, startBrowser, unmeasured } from './demo.ts'
 
 test('the page shows the board that blocks the line, and a false call releases it as good', async () => {
   const browser = await startBrowser()
   const demo = spawn('../bin/assay', ['demo', '--hermes', '--stay', '86400'], { env: unmeasured })
   const ended = new Promise(done => demo.once('exit', done))
-  onTestFinished(async () => { demo.kill('SIGTERM'); await ended; await browser.close() }, patience)
+  onTestFinished(async () => { demo.kill('SIGTERM'); await ended; await browser.close() })
   let said = ''
   for (const output of [demo.stdout, demo.stderr]) output.on('data', (more: Buffer) => { said += more.toString() })
   const says = async (pattern: RegExp) => {
@@ -17,9 +17,7 @@ test('the page shows the board that blocks the line, and a false call releases i
     return pattern.exec(said)![1]
   }
   const address = await says(/(http:\S+\/)\n/)
-  const page = await browser.newPage({ viewport: { width: 1280, height: 1024 } })
-  page.setDefaultTimeout(patience)
-  await page.addInitScript(() => localStorage.setItem('assay.operator', `${Date.now()} Li`))
+  const page = await newPage({ browser }, 'Li')
   await page.goto(`${address}?lang=en`)
   await page.getByText('Board SN-3 is waiting at demo/aoi. It failed, and the next machine takes good boards only.').waitFor()
   await page.getByRole('button', { name: 'Show board' }).click()
@@ -27,4 +25,4 @@ test('the page shows the board that blocks the line, and a false call releases i
   const { results } = await (await fetch(`${address}v1/results?serial=SN-3`)).json() as ListResults
   await press(page, ...results[0].judgements[0].defects.filter(d => d.called).map(() => 'f'))
   expect(await says(/You have marked.*\n.*FailedBoard=(\d)/)).toBe('1')
-}, patience)
+})

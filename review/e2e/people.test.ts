@@ -8,22 +8,21 @@ import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { dwell } from '../src/sight.ts'
 import { textsFor } from '../src/text.ts'
-import { board, full, listed, look, newPage, patience, press, settle, startBrowser, startDemo, type Demo } from './demo.ts'
+import { board, full, hold, listed, look, newPage, patience, press, settle, startBrowser, startDemo, type Demo } from './demo.ts'
 
-vi.setConfig({ testTimeout: patience })
 const t = textsFor('en', board), slowly = { timeout: patience }
 let demo: Demo
 beforeAll(async () => {
   demo = await startDemo(12)
   expect((await listed(demo, 'open=true')).left).toBeGreaterThan(5)
-}, patience)
+})
 afterEach(async () => {
   for (const c of demo.browser.contexts()) await c.close()
   for (const { id } of (await listed(demo, 'open=true')).results) {
     for (const who of ['Anna', 'engineer']) await fetch(`${demo.address}v1/results/${id}/claim?operator=${who}&client=test`, { method: 'DELETE' })
   }
-}, patience)
-afterAll(() => demo?.end(), patience)
+})
+afterAll(() => demo?.end())
 
 async function open(name: string, fragment = '', browser = demo.browser): Promise<Page> {
   const page = await newPage({ browser }, name)
@@ -89,6 +88,7 @@ test('nothing is decided while the picture is on its way', async () => {
   await page.route('**/dispositions', r => r.abort())
   await page.route('**/image', async r => { await released; await r.continue() })
   await page.goto(`${demo.address}?lang=en`, { waitUntil: 'commit' })
+  await page.locator('.me').waitFor()
   await page.waitForFunction(ms => performance.now() > Number(document.querySelector('footer')?.dataset.since) + ms, 2 * dwell)
   await page.keyboard.press('f')
   await page.getByText(t.tooSoon).waitFor()
@@ -97,10 +97,25 @@ test('nothing is decided while the picture is on its way', async () => {
   expect(await decided(page)).toBe(t.decided(1))
 })
 
+test('where the name comes last, the keys are not ready before the claim is answered', async () => {
+  const page = await newPage(demo, 'Li')
+  const asked = await hold(page, '**/v1/me')
+  await page.goto(`${demo.address}?lang=en`)
+  await page.locator('footer[data-picture=drawn]').waitFor()
+  const first = await page.evaluateHandle(() => ({
+    ready: new Promise(seen => new MutationObserver(() => {
+      if (document.querySelector('.me')) seen(!!document.querySelector('footer[data-since]'))
+    }).observe(document.body, { childList: true, subtree: true })),
+  }))
+  await (await asked()).continue()
+  expect(await first.evaluate(f => f.ready)).toBe(false)
+})
+
 test("yesterday's decision is asked again, and overrules the engineer only on purpose", async () => {
   const evening = await open('Li'), serial = await serialOn(evening), context = evening.context()
   await context.setOffline(true)
   await press(evening, 'Shift+KeyF')
+  await evening.goto('about:blank') // a page that is being closed is online for its last moment
   await evening.close()
   await press(await open('engineer', `results?serial=${serial}`), 'Shift+KeyD')
   await expect.poll(() => recorded(serial), slowly).toEqual(['judged_bad by engineer'])

@@ -57,7 +57,7 @@ async function check(view: string): Promise<void> {
   }
 }
 
-describe.skipIf(!full)('a product without a template', { timeout: patience }, () => {
+describe.skipIf(!full)('a product without a template', () => {
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 'assay-plant-'))
     if (!photos) await run('../bin/assay', ['render', '--covers', dir])
@@ -77,13 +77,13 @@ describe.skipIf(!full)('a product without a template', { timeout: patience }, ()
     page = await newPage({ browser }, 'Li Na', { viewport: { width: 1280, height: 860 } })
     page.on('pageerror', e => expect.soft(e.message).toBe(''))
     await page.goto(`${address}?lang=en&theme=dark`)
-  }, patience)
+  })
 
   afterAll(async () => {
     await browser?.close()
     if (node?.kill('SIGTERM')) await once(node, 'exit')
     rmSync(dir, { recursive: true, force: true })
-  }, patience)
+  })
 
   test("the other half shows the model's typical image until a good part has come", async () => {
     if (!(await listed({ address }, 'verdict=PASS')).results.length) await page.getByText(t.typical).waitFor()

@@ -7,10 +7,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { listed, look, newPage, patience, press, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo
-beforeAll(async () => { demo = await startDemo(6) }, patience)
-afterAll(() => demo?.end(), patience)
+beforeAll(async () => { demo = await startDemo(6) })
+afterAll(() => demo?.end())
 
-test('a board of 128 megapixels is seen by its tiles', { timeout: patience }, async () => {
+test('a board of 128 megapixels is seen by its tiles', async () => {
   const page = await newPage(demo, 'Li Na')
   await page.goto(`${demo.address}?lang=en`)
   await page.locator('.def').first().waitFor()
@@ -53,7 +53,7 @@ test('a board of 128 megapixels is seen by its tiles', { timeout: patience }, as
   await page.context().close()
 })
 
-test("answers that come out of order never put one board's data beside another's picture", { timeout: patience }, async () => {
+test("answers that come out of order never put one board's data beside another's picture", async () => {
   const page = await newPage(demo, 'Li Na')
   const held: (() => void)[] = []
   await page.route('**/image', async r => { await new Promise<void>(go => held.push(go)); await r.continue() })
@@ -74,7 +74,7 @@ test("answers that come out of order never put one board's data beside another's
   await page.context().close()
 })
 
-test('the next picture stands soon after the key', { timeout: patience }, async () => {
+test('the next picture stands soon after the key', async () => {
   const page = await newPage(demo, 'Li Na')
   await page.goto(`${demo.address}?lang=en`)
   await page.locator('.def').first().waitFor()

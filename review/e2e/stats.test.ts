@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Report } from '../src/line/api.ts'
 import { lineTexts } from '../src/line/text.ts'
 import { audit } from './audit.ts'
-import { newPage, patience, startDemo, unmeasured, type Demo } from './demo.ts'
+import { newPage, startDemo, unmeasured, type Demo } from './demo.ts'
 
 const folder = process.env.REVIEW_PICTURES, l = lineTexts.en
 // The shift began two hours ago in a half-hour zone, so that it does not end during the test.
@@ -22,8 +22,8 @@ beforeAll(async () => {
     filled = total.defects.real > 0 && !!total.answers && groups.length >= (folder ? 7 : 2)
   }
   page = await newPage(demo, 'Li Na', { viewport: { width: 1440, height: 900 }, timezoneId: 'America/Chicago' })
-}, patience)
-afterAll(() => demo?.end(), patience)
+})
+afterAll(() => demo?.end())
 
 async function open(query = 'lang=en&theme=dark', fragment = 'line'): Promise<void> {
   await page.goto(`${demo.address}?${query}#${fragment}`)
@@ -33,7 +33,7 @@ async function open(query = 'lang=en&theme=dark', fragment = 'line'): Promise<vo
 /** The marks of a chart cannot be as large as a finger. */
 const findings = async () => (await audit(page)).filter(f => !f.startsWith('too small'))
 
-test.each([['zh', 'light'], ['en', 'dark']])('every card is filled, and axe finds nothing: %s, %s', { timeout: patience }, async (language, theme) => {
+test.each([['zh', 'light'], ['en', 'dark']])('every card is filled, and axe finds nothing: %s, %s', async (language, theme) => {
   await open(`lang=${language}&theme=${theme}`)
   for (const part of ['.ln-stations li:nth-child(2) img', '.ln-bar', '.ln-pareto td .ln-real', '.ln-map img', '.ln-point']) await page.locator(part).first().waitFor()
   await page.waitForFunction(() => [...document.images].every(i => i.naturalWidth > 0))
@@ -42,13 +42,13 @@ test.each([['zh', 'light'], ['en', 'dark']])('every card is filled, and axe find
   expect(await findings()).toEqual([])
 })
 
-test.each(['.ln-pareto td:nth-child(3) a', '.ln-map li a', '.ln-control a'])('%s leads to its images', { timeout: patience }, async figure => {
+test.each(['.ln-pareto td:nth-child(3) a', '.ln-map li a', '.ln-control a'])('%s leads to its images', async figure => {
   await open()
   await page.locator(figure).first().click()
   await page.locator('.partcard img').first().waitFor()
 })
 
-test('it fits a tablet, and prints on one sheet, black on white', { timeout: patience }, async () => {
+test('it fits a tablet, and prints on one sheet, black on white', async () => {
   await open()
   await page.setViewportSize({ width: 820, height: 1180 })
   expect(await page.locator('.ln, .ln-card').evaluateAll(all => all.filter(e => e.scrollWidth > e.clientWidth).map(e => e.className))).toEqual([])
@@ -59,7 +59,7 @@ test('it fits a tablet, and prints on one sheet, black on white', { timeout: pat
   await page.emulateMedia({ media: 'screen' })
 })
 
-test('the next shift is empty, and has this one beside it', { timeout: patience }, async () => {
+test('the next shift is empty, and has this one beside it', async () => {
   await open(undefined, `line?at=${(await stats('')).to}`)
   await page.locator('.ln-stations').getByText(l.nothing).first().waitFor()
   expect(await page.locator('.ln-totals a', { hasText: l.firstPass }).textContent()).toMatch(/–.*last shift \d+\.\d %/)
@@ -67,7 +67,7 @@ test('the next shift is empty, and has this one beside it', { timeout: patience 
   await page.locator('.ln-pareto').waitFor()
 })
 
-test('old figures say that they are old', { timeout: patience }, async () => {
+test('old figures say that they are old', async () => {
   await open()
   await page.route('**/v1/stats?*', r => r.fulfill({ status: 503, json: { message: 'away' } }))
   await page.getByRole('button', { name: l.by.hour }).click()

@@ -8,7 +8,7 @@ import { basename, join, resolve } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { productTexts } from '../src/products/text.ts'
 import type { ListResults } from '../src/wire.ts'
-import { full, patience, press, startBrowser } from './demo.ts'
+import { full, newPage, patience, press, startBrowser } from './demo.ts'
 import { drop, startNode, submit } from './teaching.ts'
 
 const { INSPECTION_DATA: data, REVIEW_FINE: fine, REVIEW_SCREENSHOTS: screenshots } = process.env
@@ -24,13 +24,12 @@ test.skipIf(!data || !full)('an engineer teaches from photographs, and a reviewe
   const dir = mkdtempSync(join(tmpdir(), 'assay-teach-')), control = ['--addr', `unix:${dir}/data/control.sock`]
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
   const node = await startNode(dir, 'access.require=always', ...fine ? [`models.dir=${resolve('..', fine)}`] : [])
-  onTestFinished(node.stop, patience)
+  onTestFinished(node.stop)
   const browser = await startBrowser(), address = `https://${node.http}/`
-  onTestFinished(() => browser.close(), patience)
+  onTestFinished(() => browser.close())
   const login = async (name: string, role: string) => {
     execFileSync('../bin/assay', [...control, 'users', 'add', name, '--role', role], { input: `${password}\n`, stdio: 'pipe' })
-    const page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: { width: 1440, height: 900 } })
-    page.setDefaultTimeout(patience)
+    const page = await newPage({ browser }, '', { ignoreHTTPSErrors: true, viewport: { width: 1440, height: 900 } })
     await page.goto(`${address}?lang=en`)
     await page.getByPlaceholder('Name').fill(name)
     await page.getByPlaceholder('Password').fill(password)

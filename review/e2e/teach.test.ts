@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { productTexts } from '../src/products/text.ts'
 import { texts } from '../src/text.ts'
 import type { ListResults } from '../src/wire.ts'
-import { patience, press, settle, startBrowser } from './demo.ts'
+import { newPage, patience, press, settle, startBrowser } from './demo.ts'
 import { drop, startNode, submit, type TeachingNode } from './teaching.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-teach-')), p = productTexts.en, slow = { timeout: patience }
@@ -48,19 +48,16 @@ beforeAll(async () => {
   node = await startNode(dir)
   address = `http://${node.http}/`
   browser = await startBrowser()
-  const context = await browser.newContext({ viewport: { width: 1440, height: 900 } })
-  context.setDefaultTimeout(patience)
-  await context.addInitScript(() => localStorage.setItem('assay.operator', `${Date.now()} Li Na`))
-  page = await context.newPage()
-}, patience)
+  page = await newPage({ browser }, 'Li Na', { viewport: { width: 1440, height: 900 } })
+})
 
 afterAll(async () => {
   await browser?.close()
   await node?.stop()
   rmSync(dir, { recursive: true, force: true })
-}, patience)
+})
 
-test('a product is taught from dropped images, a false call is learned, and the next such part passes', slow, async () => {
+test('a product is taught from dropped images, a false call is learned, and the next such part passes', async () => {
   expect(await inspect('covers', ...covers('empty'))).toEqual(['UNDETERMINED'])
   await page.goto(`${address}?lang=en&theme=dark`)
   await press(page, 'KeyS')
@@ -118,7 +115,7 @@ test('a product is taught from dropped images, a false call is learned, and the 
   expect(readFileSync(join(dir, 'data/models/pump-cover/2/model.yaml'), 'utf8')).toContain('operators: [Li Na]')
 })
 
-test('a product is taught from the next 20 frames of a camera', slow, async () => {
+test('a product is taught from the next 20 frames of a camera', async () => {
   await inspect('lids', ...covers('empty'))
   await page.goto(`${address}?lang=en#products+`)
   await page.getByLabel(p.name).fill('lid')

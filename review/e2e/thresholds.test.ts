@@ -42,11 +42,11 @@ beforeAll(async () => {
     await fetch(`${demo.address}v1/results/${r.id}/dispositions`, { method: 'POST', body: JSON.stringify({ operator: 'Wang Fang', words }) })
   }
   page = await newPage(demo, 'Li Na', { viewport: { width: 1440, height: 900 } })
-}, patience)
+})
 
-afterAll(() => demo?.end(), patience)
+afterAll(() => demo?.end())
 
-test('lines move by pointer and keyboard, and a saved revision does what the page forecast', slow, async () => {
+test('lines move by pointer and keyboard, and a saved revision does what the page forecast', async () => {
   await open()
   const before = readFileSync(file, 'utf8'), [review, reject] = [await value(x.reviewAt), await value(x.rejectAt)]
   const { width } = (await page.locator('.score-axis').boundingBox())!, handle = (await slider(x.rejectAt).locator('span').boundingBox())!
@@ -71,7 +71,7 @@ test('lines move by pointer and keyboard, and a saved revision does what the pag
   expect(readFileSync(file, 'utf8').match(/#.*/g)?.slice(0, -1)).toEqual(before.match(/#.*/g) ?? [])
 })
 
-test.each([['en', 'dark'], ['zh', 'light']] as const)('no finding of axe in %s, %s', slow, async (language, theme) => {
+test.each([['en', 'dark'], ['zh', 'light']] as const)('no finding of axe in %s, %s', async (language, theme) => {
   await open(`lang=${language}&theme=${theme}`)
   await page.getByLabel(thresholdTexts[language].reject).uncheck()
   await button(thresholdTexts[language].useProposal).click()
@@ -81,7 +81,7 @@ test.each([['en', 'dark'], ['zh', 'light']] as const)('no finding of axe in %s, 
   await audit(`export-${language}`)
 })
 
-test('a change that misses defects needs consent, a read-only file gives the lines, and an edit by hand stays', slow, async () => {
+test('a change that misses defects needs consent, a read-only file gives the lines, and an edit by hand stays', async () => {
   await page.setViewportSize({ width: 820, height: 1100 })
   await open()
   await page.getByLabel(x.reject).uncheck()
@@ -103,7 +103,7 @@ test('a change that misses defects needs consent, a read-only file gives the lin
   expect(readFileSync(file, 'utf8')).toMatch(/# by hand\n$/)
 })
 
-test('the page downloads what the command writes, and training data', slow, async () => {
+test('the page downloads what the command writes, and training data', async () => {
   const e = exportTexts.en
   const download = async (table: string) => {
     await button(e.title).click()

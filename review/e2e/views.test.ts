@@ -11,8 +11,8 @@ let demo: Demo, boards: Result[]
 beforeAll(async () => {
   demo = await startDemo(8)
   boards = (await listed(demo, 'open=true&ascending=true')).results
-}, patience)
-afterAll(() => demo?.end(), patience)
+})
+afterAll(() => demo?.end())
 
 const json = (r: Route, body: unknown, status = 200) => r.fulfill({ status, json: body })
 
@@ -141,7 +141,7 @@ const views: View[] = [
 ]
 
 // Two looks at each view are enough for both languages and both themes: no colour depends on the language.
-test.each(views)('$name', { timeout: patience }, async view => {
+test.each(views)('$name', async view => {
   const found: string[] = []
   for (const [language, theme] of [['en', 'dark'], ['zh', 'light']] satisfies [Language, string][]) {
     const page = await newPage(demo, 'Li Na')
@@ -158,7 +158,7 @@ test.each(views)('$name', { timeout: patience }, async view => {
   expect(found.join('\n')).toBe('')
 })
 
-test('a picture that was given up since the list came says so', { timeout: patience }, async () => {
+test('a picture that was given up since the list came says so', async () => {
   const page = await newPage(demo, 'Li Na')
   await page.route(/\/v1\/results\/\w+$/, r => json(r, { result: changed(b => { b.image!.state = 'IMAGE_STATE_SHED' }).find(b => r.request().url().endsWith(b.id)) }))
   await page.route('**/image', r => json(r, { message: 'gone' }, 410))
@@ -167,7 +167,7 @@ test('a picture that was given up since the list came says so', { timeout: patie
   await page.context().close()
 })
 
-test('all of it works by touch', { timeout: patience }, async () => {
+test('all of it works by touch', async () => {
   const page = await newPage(demo, 'Li Na', { hasTouch: true })
   const said: string[] = []
   await page.route('**/dispositions', r => {
@@ -190,7 +190,7 @@ const payloads = ['', '"', "'", '">', "'>", '</span>', '</text></svg>', '</scrip
   ['<b data-marked>x</b>', '<img data-marked src=x>', '<svg data-marked></svg>', '<i data-marked onclick="marked=1">x</i>', '<a data-marked href="#">x</a>',
     '<p data-marked>', '<input data-marked>', '<style data-marked></style>', '<img data-marked src=x onerror="marked=1">', '<script data-marked>marked=1</script>'].map(tag => before + tag))
 
-test('text from outside never becomes markup', { timeout: patience }, async () => {
+test('text from outside never becomes markup', async () => {
   expect(new Set(payloads).size).toBe(100)
   const page = await newPage(demo, 'Li Na')
   await answers(page, payloads.map((text, i) => {
@@ -218,7 +218,7 @@ test('text from outside never becomes markup', { timeout: patience }, async () =
   await page.context().close()
 })
 
-test('ten thousand boards are a list of a screenful', { timeout: patience }, async () => {
+test('ten thousand boards are a list of a screenful', async () => {
   const page = await newPage(demo, 'Li Na')
   await answers(page, Array.from({ length: 10_000 }, (_, i) => ({ ...boards[i % boards.length], id: `${i}`, received: new Date(1e12 + i * 1000).toISOString() })))
   await page.goto(`${demo.address}?lang=en`)
