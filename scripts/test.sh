@@ -28,9 +28,21 @@ finish() {
   [ ${#report[@]} -eq 0 ] || printf '%s\n' "${report[@]}"
   [ -z "$current" ] || printf '%6d s  %s FAILED\n' $((SECONDS - since)) "$current"
   printf '%6d s  total\n' "$SECONDS"
+  [ "$status" -eq 0 ] || name_failed_tests
   exit "$status"
 }
 trap finish EXIT
+
+# A CI service may show only the end of a log, so the names come last. A browser test has its error and line with it.
+export GOTESTSUM_JSONFILE=${GOTESTSUM_JSONFILE:-build/tests.json}
+browser_log=build/browser-tests.log
+rm -f "$GOTESTSUM_JSONFILE" "$browser_log"
+name_failed_tests() {
+  {
+    sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$GOTESTSUM_JSONFILE"
+    sed -nE 's/\x1b\[[0-9;]*m//g; /^ FAIL /{N; s/\x1b\[[0-9;]*m//g; p}; /^ ❯ .*e2e\//p' "$browser_log"
+  } 2>/dev/null | sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
+}
 
 check_format() {
   local unformatted
@@ -70,14 +82,14 @@ test_short() {
 # The browser tests wait much of their time, so they run beside the Go tests. Their output is shown afterwards.
 start_browser_tests() {
   # Linux shares the CPU between sessions first. In ours, the Go tests would starve the nodes' low-priority threads.
-  setsid scripts/web.sh e2e </dev/null >build/browser-tests.log 2>&1 &
+  setsid scripts/web.sh e2e </dev/null >"$browser_log" 2>&1 &
   browser=$!
 }
 await_browser_tests() {
   local status=0
   wait "$browser" || status=$?
   browser=
-  cat build/browser-tests.log
+  cat "$browser_log"
   return "$status"
 }
 
