@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
@@ -118,7 +116,7 @@ func photograph(t *testing.T, n *childnode.Node, serial string, defects bool) {
 
 const station = "line=line-1&station=station-1"
 
-// A changeover reaches a camera that goes on sending: no frame after it has the old lot.
+// A changeover reaches a camera that stays connected: the next image that it takes has the new lot.
 func TestAChangeoverWhileACameraSends(t *testing.T) {
 	n := node(t)
 	if _, errs, status := assay(t, nil, "--addr", n.GRPC, "stream", "--boards", "1"); status != 2 || !strings.Contains(errs, "--recipe") {
@@ -131,17 +129,14 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 			t.Fatalf("got %d, want 200", status)
 		}
 	}
-	of := func(lot string, from time.Time) int {
-		t.Helper()
-		page := &assayv1.ListResultsResponse{}
-		q := url.Values{"lot": {lot}, "from": {from.Format(time.RFC3339Nano)}, "page_size": {"1000"}}
-		if status := curl(t, n, "GET", "/v1/results?"+q.Encode(), "", page); status != http.StatusOK {
-			t.Fatalf("got %d, want 200", status)
-		}
-		return len(page.GetResults())
+	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
+	if err != nil {
+		t.Fatal(err)
 	}
 	order("LOT-7")
-	sending := exec.Command(filepath.Join(bin, "assay"), "--addr", n.GRPC, "stream", "--boards", "20", "--loop", "0", "--quiet")
+	// A watched folder lets the test say when an image is taken. One that merely arrives later may have the old lot.
+	dir := t.TempDir()
+	sending := exec.Command(filepath.Join(bin, "assay"), "--addr", n.GRPC, "stream", "--watch", dir, "--budget", "10m", "--quiet")
 	if err := sending.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -149,12 +144,25 @@ func TestAChangeoverWhileACameraSends(t *testing.T) {
 		_ = sending.Process.Kill()
 		_ = sending.Wait()
 	}()
-	until(t, "there are results of the first lot", func() bool { return of("LOT-7", time.Time{}.AddDate(1999, 0, 0)) > 2 })
-	order("LOT-8")
-	changed := time.Now()
-	until(t, "there are results of the second lot", func() bool { return of("LOT-8", changed) > 2 })
-	if got := of("LOT-7", changed); got > 0 {
-		t.Errorf("%d frames came after the changeover and have the old lot", got)
+	for i, lot := range []string{"LOT-7", "LOT-8"} {
+		board, err := series.Board(i)
+		if err != nil {
+			t.Fatal(err)
+		}
+		image, _ := board.JPEG(95)
+		if i > 0 {
+			order(lot)
+		}
+		serial, page := fmt.Sprintf("SN-%d", i), &assayv1.ListResultsResponse{}
+		if err := os.WriteFile(filepath.Join(dir, serial+".jpg"), image, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		until(t, serial+" is recorded", func() bool {
+			return curl(t, n, "GET", "/v1/results?serial="+serial, "", page) == http.StatusOK && len(page.GetResults()) > 0
+		})
+		if got := page.GetResults()[0].GetFrame().GetLot(); got != lot {
+			t.Errorf("%s has lot %q, want %q", serial, got, lot)
+		}
 	}
 	job := &assayv1.GetJobResponse{}
 	if curl(t, n, "GET", "/v1/job?"+station, "", job); job.GetJob().GetLot() != "LOT-8" || len(job.GetEarlier()) != 1 || job.GetEarlier()[0].GetBy() != "mes" {
