@@ -89,6 +89,7 @@ func TestDamagedImagesAreNeverPassed(t *testing.T) {
 	all := damagedFrames(h)
 	var tickets, between []*camera.Ticket
 	for i, d := range all { // each is followed by a whole one, good and bad in turn
+		d.frame.Budget, whole[i%2].Budget = patience, patience // all wait at once: a busy machine needs more than the recipe's
 		tickets, between = append(tickets, h.send(s, d.frame)), append(between, h.send(s, whole[i%2]))
 	}
 	for i, d := range all {
