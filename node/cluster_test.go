@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/camera"
+	"github.com/assay-vision/assay/cmd/assay/childnode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/node"
 	"github.com/assay-vision/assay/node/nodetest"
@@ -31,12 +31,11 @@ import (
 // freeAddress is host:port on which nothing listens.
 func freeAddress(t *testing.T) string {
 	t.Helper()
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
+	addrs, err := childnode.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer lis.Close()
-	return lis.Addr().String()
+	return addrs[0]
 }
 
 // databases has the database of each running test's cluster.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -34,6 +36,9 @@ const (
 	reportInterval = 15 * time.Second
 )
 
+// errEnded comes with the node's log.
+var errEnded = errors.New("the node ended")
+
 // Node is an assayd that this program started. It ends with this program, however that ends.
 type Node struct {
 	cmd        *exec.Cmd
@@ -51,7 +56,10 @@ func Start(ctx context.Context, program, dir string, say func(string), settings 
 	}
 	if err := n.WaitReady(ctx, say); err != nil {
 		n.Stop()
-		return nil, fmt.Errorf("%w\n%s", err, n.log)
+		if !errors.Is(err, errEnded) {
+			err = fmt.Errorf("%w\n%s", err, n.log)
+		}
+		return nil, err
 	}
 	return n, nil
 }
@@ -128,7 +136,7 @@ func (n *Node) WaitReady(ctx context.Context, say func(string)) error {
 		}
 		select {
 		case <-n.done:
-			return errors.New("the node ended")
+			return fmt.Errorf("%w with %v:\n%s", errEnded, n.cmd.ProcessState, n.log)
 		case <-deadline:
 			return fmt.Errorf("the node is not ready after %v: %s", readyTimeout, why)
 		case <-ctx.Done():
@@ -181,22 +189,28 @@ func (n *Node) Stop() {
 	}
 }
 
-// FreeAddrs returns loopback addresses whose ports were free a moment ago.
-func FreeAddrs(n int) ([]string, error) {
-	var open []net.Listener // until all are known, so that they differ
-	defer func() {
-		for _, l := range open {
-			_ = l.Close()
+// These ports lie below the ephemeral ranges of Linux (from 32768) and of other systems (from 49152). An ephemeral port
+// could go to any connection or listener on the machine before the child binds it.
+const firstPort, endPort = 15000, 30000
+
+// portsTaken holds the ports that FreeAddrs has returned: a child may not have bound its own yet.
+var portsTaken sync.Map
+
+// FreeAddrs returns loopback addresses whose TCP ports were free a moment ago. It returns none twice.
+func FreeAddrs(n int) (addrs []string, err error) {
+	for _, offset := range rand.Perm(endPort - firstPort) {
+		if len(addrs) == n {
+			return addrs, nil
 		}
-	}()
-	var addrs []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, fmt.Errorf("find a free port: %w", err)
+		addr := fmt.Sprintf("127.0.0.1:%d", firstPort+offset)
+		var l net.Listener
+		if l, err = net.Listen("tcp", addr); err != nil {
+			continue
 		}
-		open = append(open, l)
-		addrs = append(addrs, l.Addr().String())
+		_ = l.Close()
+		if _, taken := portsTaken.LoadOrStore(addr, true); !taken {
+			addrs = append(addrs, addr)
+		}
 	}
-	return addrs, nil
+	return nil, errors.Join(fmt.Errorf("no free port from %d to %d", firstPort, endPort-1), err)
 }

@@ -121,6 +121,11 @@ func startCluster(ctx context.Context, dir string, database *pgserver.Server) (n
 		}
 		nodes = append(nodes, n)
 	}
+	for i, n := range nodes { // all of them first: the others would wait in vain for one that has ended
+		if err := n.WaitReady(ctx, reportWaiting); err != nil {
+			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
+		}
+	}
 	for i, n := range nodes {
 		if err := waitJoined(ctx, n); err != nil {
 			return nodes, fmt.Errorf("%s: %w", clusterNode(i), err)
