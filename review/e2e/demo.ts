@@ -66,6 +66,7 @@ export async function startDemo(boards: number, env = unmeasured, faulty = true)
     demo.on('exit', code => failed(new Error(`the demo ended with ${code} and named no page:\n${said}`)))
     setTimeout(() => failed(new Error(`the demo named no page:\n${said}`)), patience).unref()
   })
+  if (faulty) await imagesWritten({ address })
   return {
     address, browser, dir, grpc: /^A node is up at (\S+):/m.exec(said)![1],
     truth: new Map([...said.matchAll(/^(DEMO-\d+) .* {2}(\S.*)$/gm)].map(([, serial, planted]) => [serial, counted(planted)])),
@@ -115,6 +116,10 @@ export async function hold(page: Page, url: string): Promise<() => Promise<Route
 }
 
 export const listed = async (demo: Pick<Demo, 'address'>, query: string) => await (await fetch(`${demo.address}v1/results?${query}`)).json() as ListResults
+
+/** A node writes images after its verdicts. A result that a test copied before that would lack its image for ever. */
+export const imagesWritten = (demo: Pick<Demo, 'address'>) =>
+  vi.waitUntil(async () => (await listed(demo, '')).results.every(r => r.image?.state !== 'IMAGE_STATE_PENDING'), { timeout: patience, interval: 300 })
 
 /** Waits, by the page's own clock, until its picture has been on the screen for long enough to decide. */
 export const look = (page: Page) => page.waitForFunction(dwell => {

@@ -11,7 +11,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { textsFor } from '../src/text.ts'
 import { audit, layoutFaults } from './audit.ts'
-import { full, listed, look, newPage, patience, press, startBrowser, unmeasured } from './demo.ts'
+import { full, imagesWritten, listed, look, newPage, patience, press, startBrowser, unmeasured } from './demo.ts'
 
 const photos = process.env.REVIEW_PHOTOS, noun = photos ? undefined : { en: 'cover', 'zh-CN': '泵盖' }, t = textsFor('en', noun)
 let dir: string, node: ChildProcess, browser: Browser, page: Page, address = '', good: string[], bad: string[]
@@ -44,7 +44,7 @@ async function inspect(first: number, images: string[], ...flags: string[]): Pro
   const files = images.map((from, i) => { const to = join(dir, `SN-${first + i}${extname(from)}`); copyFileSync(from, to); return to })
   await assay('stream', '--recipe', 'product', '--line', 'L3', '--station', 'final', '--camera', 'top', '--budget', '10m', ...flags, ...files)
     .catch((e: { code: number }) => { if (e.code !== 3) throw e }) // 3: some were not judged
-  await vi.waitUntil(async () => (await listed({ address }, '')).results.every(r => r.image?.state !== 'IMAGE_STATE_PENDING'), { timeout: patience, interval: 300 })
+  await imagesWritten({ address })
 }
 
 /** Audits the view in English on the dark theme, and in Chinese on the light one. */

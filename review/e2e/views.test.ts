@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { texts, textsFor, type Language, type Text } from '../src/text.ts'
 import type { Result } from '../src/wire.ts'
 import { audit } from './audit.ts'
-import { board, listed, look, newPage, patience, press as pressKeys, startDemo, type Demo } from './demo.ts'
+import { board, hold, listed, look, newPage, patience, press as pressKeys, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo, boards: Result[]
 beforeAll(async () => {
@@ -46,6 +46,10 @@ interface View {
 
 /** A picture of one white pixel. */
 const white = Buffer.from('iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAAAAAA6fptVAAAACklEQVR4nGP4DwABAQEANl9ngAAAAABJRU5ErkJggg==', 'base64')
+
+const withHeatmap = (r: Result) => {
+  for (const j of r.judgements) Object.assign(j, { heatmap: { area: { x1: 0, y1: 0, x2: r.image!.width, y2: r.image!.height } } })
+}
 
 /** Draws a box in the middle of the board. */
 async function drawBox(p: Page): Promise<void> {
@@ -94,7 +98,7 @@ const views: View[] = [
       await p.route('**/heatmap', r => r.fulfill({ contentType: 'image/png', body: white }))
       await answers(p, changed(r => {
         const { width, height } = r.image!
-        for (const j of r.judgements) Object.assign(j, { heatmap: { area: { x1: 0, y1: 0, x2: width, y2: height } } })
+        withHeatmap(r)
         for (const d of r.judgements[0].defects) d.mask = { width, height, counts: '0?' }
       }))
     },
@@ -164,6 +168,41 @@ test('a picture that was given up since the list came says so', async () => {
   await page.route('**/image', r => json(r, { message: 'gone' }, 410))
   await page.goto(`${demo.address}?lang=en`)
   await page.getByText(texts.en.shed).waitFor()
+  await page.context().close()
+})
+
+/** Gives the page a function that opens its stream anew, and tells the components before it returns. */
+const reconnectable = (page: Page) => page.addInitScript(() => {
+  let stream: EventSource
+  window.EventSource = class extends EventSource { constructor(url: string | URL) { super(url); stream = this } }
+  window.reconnect = () => { stream.dispatchEvent(new Event('open')); dispatchEvent(new Event('visibilitychange')) }
+})
+declare global { interface Window { reconnect(): void } }
+
+test('an image that fails just as the stream opens is fetched again', async () => {
+  const page = await newPage(demo, 'Li Na')
+  await reconnectable(page)
+  await answers(page, boards.slice(-1))
+  const request = await hold(page, '**/image')
+  await page.goto(`${demo.address}?lang=en#results?id=${boards.at(-1)!.id}`, { waitUntil: 'commit' })
+  await page.locator('.pic img').first().evaluate(image => image.addEventListener('error', window.reconnect))
+  await (await request()).abort()
+  await page.locator('footer[data-picture=drawn]').waitFor()
+  await page.context().close()
+})
+
+test('a heatmap that was asked for before the stream opened, and fails after it, is fetched again', async () => {
+  const page = await newPage(demo, 'Li Na')
+  await reconnectable(page)
+  await answers(page, changed(withHeatmap).slice(-1))
+  await page.route('**/heatmap', r => r.fulfill({ contentType: 'image/png', body: white }))
+  const request = await hold(page, '**/heatmap')
+  await page.goto(`${demo.address}?lang=en#results?id=${boards.at(-1)!.id}`)
+  await pressKeys(page, 'KeyH')
+  const first = await request()
+  await page.evaluate(() => window.reconnect())
+  await first.abort()
+  await page.locator('.heatmap[width="1"]').waitFor()
   await page.context().close()
 })
 

@@ -10,12 +10,13 @@ const pendingEvery = 700
 /** Whether an image has failed. That ends when the node is back, and after a while, so that it is fetched again. */
 export function useFailure(): [boolean, (failed: boolean) => void] {
   const { connection } = useStation().s
-  const [failedOn, setFailedOn] = useState<number>(), failed = failedOn === connection
+  // A failure of an older connection is rendered too. Only that removes the broken image, which never loads by itself.
+  const [failedOn, setFailedOn] = useState<number>(), failed = failedOn !== undefined
   useEffect(() => {
     if (!failed) return
-    const timer = setTimeout(() => setFailedOn(undefined), retryAfter)
+    const timer = setTimeout(() => setFailedOn(undefined), failedOn === connection ? retryAfter : 0)
     return () => clearTimeout(timer)
-  }, [failed])
+  }, [failedOn, connection])
   return [failed, has => setFailedOn(has ? connection : undefined)]
 }
 
