@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { ListResults } from '../src/wire.ts'
-import { hold, newContext, patience, press, startBrowser, unmeasured } from './demo.ts'
+import { hold, look, newContext, patience, press, startBrowser, unmeasured } from './demo.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'assay-access-')), data = join(dir, 'data')
 const assay = (args: string[], input = '') =>
@@ -130,6 +130,8 @@ test('a waiting decision outlasts a logout, and is sent by its author alone', as
   await page.route('**/dispositions', r => r.abort())
   await page.goto(`${address}?lang=en`)
   await login('anna')
+  await look(page)
+  const hers = (await page.getByTestId('serial').textContent())!
   await press(page, 'Shift+KeyD')
   await page.locator('button.me').click()
   await page.getByText('Decisions not recorded yet: 1.').waitFor()
@@ -138,7 +140,8 @@ test('a waiting decision outlasts a logout, and is sent by its author alone', as
 
   await login('li')
   await page.getByText('Decisions by anna not recorded yet: 1.').waitFor()
-  await press(page, 'ArrowDown', 'KeyS')
+  await page.locator('.item', { hasNotText: hers }).last().click() // which one is offered depends on when claims expire
+  await press(page, 'KeyS')
   await expect.poll(recorded, { timeout: patience }).toEqual(['inconclusive by li'])
   await page.locator('button.me').click()
   await logout(page)

@@ -67,6 +67,7 @@ test('all boards of the demo are decided by keyboard', async () => {
       await shows(page, 'left', total - board - 1)
       await page.reload()
       await shows(page, 'left', total - board - 1)
+      await page.waitForFunction(() => !Object.keys(localStorage).some(key => key.startsWith('assay.word.'))) // room for two more
       await press(page, 'u')
       await shows(page, 'left', total - board)
       await shows(page, 'serial', serial)

@@ -123,7 +123,17 @@ test('a product is taught from the next 20 frames of a camera', async () => {
   await page.getByLabel(p.station).selectOption('L1 / lids / top')
   await button(p.capture(20)).click()
   await button(p.stop(0, 20)).waitFor()
-  await inspect('lids', ...covers('good'), covers('more-good')[0])
+  // One frame is recorded later than those that follow it.
+  let late = 'cover-003'
+  await page.route(/\/v1\/results\?.*camera=/, async r => {
+    const list = await (await r.fetch()).json() as ListResults
+    await r.fulfill({ json: { results: list.results.filter(x => x.frame?.serial !== late) } })
+  })
+  await inspect('lids', ...covers('good').slice(0, 10))
+  await button(p.stop(9, 20)).waitFor()
+  late = ''
+  await button(p.stop(10, 20)).waitFor()
+  await inspect('lids', ...covers('good').slice(10), covers('more-good')[0])
   await button(p.capture(20)).waitFor()
   await page.getByRole('group', { name: 'cover-003' }).getByRole('button', { name: p.leaveOut }).click()
   await page.getByText(p.chosen(19, 20)).waitFor()

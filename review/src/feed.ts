@@ -64,7 +64,10 @@ export class Feed {
         if (!resumed || this.loading || this.failed) void this.refresh()
         this.changedSoon()
       },
-      lost: () => { this.status = { ...this.status, claims: [] }; void this.refresh() },
+      lost: () => {
+        this.status = { ...this.status, claims: [] }
+        if (!this.overtaking) void this.refresh() // else a slow list would never come, and a silent node never count as away
+      },
       result: r => { this.take(r); this.changedSoon() },
       status: status => { this.status = verdict ? { ...this.status, claims: status.claims } : status; this.changedSoon() },
       health: ready => {
@@ -83,7 +86,7 @@ export class Feed {
 
   /** Answers and events overtake each other: the higher revision wins. */
   private newest(r: Result): Board {
-    const known = this.find(r.id)
+    const known = this.find(r.id) ?? this.queue.arrived.find(b => b.id === r.id)
     if (known && this.comparable.has(known) && BigInt(known.result.revision) > BigInt(r.revision)) return known
     const b = toBoard(r)
     this.comparable.add(b)

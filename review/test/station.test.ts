@@ -93,6 +93,36 @@ test('a word shows at once and leads on; undo leads back over boards, also after
   expect(node.words('b')).toEqual(['judged_bad', 'withdrawn'])
 })
 
+test('an undo holds when the stream is quicker than the result that was asked for', async () => {
+  const node = fakeNode([result('a', 1), result('b', 2)]), lasting = storage(), session = storage()
+  let s = await begin(node, lasting, session)
+  decide(s, 'real')
+  await soon(() => expect(s.snapshot().waiting).toBe(0))
+
+  s = await begin(node, lasting, session)
+  const read = node.result, decided = await read('a')
+  node.result = async id => {
+    await soon(() => expect([node.words(id).length, s.snapshot().waiting]).toEqual([2, 0]))
+    node.streams.at(-1)!.result(await read(id))
+    return decided
+  }
+  await s.undo(clock += dwell)
+  expect([s.snapshot().current?.id, s.snapshot().left]).toEqual(['a', 2])
+})
+
+test.each(['comes', 'fails'])('without a stream, a slow list is not given up before it %s', async how => {
+  const node = fakeNode([result('a', 1)]), list = node.list, asked: (() => void)[] = []
+  node.list = () => new Promise((come, fail) => asked.push(() => (how === 'comes' ? come(list()) : fail(new Error('no answer')))))
+  const s = new Station(node, storage(), storage())
+  s.start()
+  node.streams[0].lost()
+  expect(asked).toHaveLength(1)
+  asked[0]()
+  await soon(() => expect(how === 'comes' ? s.snapshot().current : s.snapshot().awaySince).toBeDefined())
+  node.streams[0].lost()
+  expect(asked).toHaveLength(2)
+})
+
 test('while the node is away the page runs ahead by five words, keeps them over a reload, and sends each once', async () => {
   const node = fakeNode([result('a', 1, 9)]), lasting = storage()
   const s = await begin(node, lasting)

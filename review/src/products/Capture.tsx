@@ -27,7 +27,8 @@ export function Capture({ camera, onSample, onProblem }: { camera?: Camera; onSa
           const sample = await fromFrame(r).catch(() => undefined)
           if (over) return
           seen.add(r.id)
-          from = r.received
+          // Frames are recorded in any order, so the list starts early. Only frames without an image could fill it.
+          if (!sample) from = r.received
           if (sample) { onSample(sample); setTaken(++count) } else onProblem(p.notKept(++missing))
         }
       }
