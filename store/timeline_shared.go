@@ -10,7 +10,7 @@ import (
 )
 
 // On a shared database the timeline is the server's clock plus an offset. The nodes' monotonic clocks watch it: where
-// it steps back they raise the offset, and where it steps ahead they begin an epoch.
+// it steps they begin an epoch, and where it steps back they also raise the offset.
 
 const (
 	// stepTolerance is by how much the server's clock may step unnoticed.
@@ -93,11 +93,14 @@ func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *
 		return 0, nil
 	}
 	step, slack := c.at.Sub(known.instant(c.local)), known.slackAt(c.local)+c.slack
+	latest := c.at.Add(c.slack) // an epoch must begin after every frame that was taken before the sample
 	switch {
 	case step < -slack-stepTolerance:
-		return -step, nil
+		// The step is known only to within slack. Raised by its upper bound, the timeline jumps ahead by up to twice that.
+		raise = slack - step
+		return raise, &epoch{start: latest.Add(raise), gap: 2 * slack}
 	case step > slack+stepTolerance && c.epoch() <= known.epoch(): // else another node has noticed it
-		return 0, &epoch{start: c.at, gap: step + slack}
+		return 0, &epoch{start: latest, gap: step + slack}
 	}
 	return 0, nil
 }

@@ -1,0 +1,35 @@
+package store
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// A step is measured only to within a round trip, so its correction moves the timeline a little.
+func TestACorrectedStepOfTheClockReordersNoFrames(t *testing.T) {
+	t.Parallel()
+	const slack = 300 * time.Millisecond // a slow database
+	began := time.Now()
+	known := clockSync{local: began, at: inspection.Instant(0).Add(100 * time.Hour), slack: time.Microsecond}
+	noticed := began.Add(time.Second)
+	first, second := inspection.Capture{Received: noticed.Add(-2 * time.Millisecond)}, inspection.Capture{Received: noticed.Add(-time.Millisecond)}
+	for _, step := range []time.Duration{-time.Hour, time.Hour} {
+		for _, misread := range []time.Duration{-slack, 0, slack} {
+			server := known.instant(noticed).Add(step)
+			sample := clockSample{clockSync: clockSync{local: noticed, at: server.Add(misread), slack: slack}}
+			raise, begin := sample.correction(&known)
+			corrected := clockSync{local: noticed, at: server.Add(raise), slack: time.Microsecond}
+			if begin != nil {
+				corrected.epochs = []epoch{*begin}
+			}
+			if corrected.place(first).Earliest > known.place(second).Latest {
+				t.Errorf("step of %v, misread by %v: a frame that is recorded late counts as taken after a newer one", step, misread)
+			}
+			if corrected.at < known.instant(noticed) {
+				t.Errorf("step of %v, misread by %v: the timeline runs backwards", step, misread)
+			}
+		}
+	}
+}
