@@ -21,6 +21,8 @@ type Conveyor struct {
 	down *sim.Downstream
 	stop context.CancelFunc
 	hop  errgroup.Group
+
+	waiting func() hermes.Waiting
 }
 
 // NewConveyor connects the machines to an armed station of a node. Close must be called.
@@ -38,7 +40,7 @@ func NewConveyor(ctx context.Context, node *grpc.ClientConn, line, station strin
 		up.Close()
 		return nil, err
 	}
-	c := &Conveyor{up: up, down: sim.NewDownstream(hop.Addr())}
+	c := &Conveyor{up: up, down: sim.NewDownstream(hop.Addr()), waiting: hop.Waiting}
 	ctx, c.stop = context.WithCancel(ctx)
 	c.hop.Go(func() error { return hop.Run(ctx) })
 	return c, nil
@@ -56,7 +58,9 @@ func (c *Conveyor) Inspect(ctx context.Context, serial string) (o Outcome, err e
 		o = Outcome{Good: err == nil && offer.Quality() == hermes.Good, At: offer.At}
 		return err
 	})
-	err = machines.Wait()
+	if err = machines.Wait(); err != nil && c.waiting().Detail != "" {
+		err = fmt.Errorf("the board is held, because %s: %w", c.waiting().Detail, err)
+	}
 	return o, err
 }
 
