@@ -123,7 +123,12 @@ func (l *mesLine) writeRecipe(context.Context) (err error) {
 	if len(two) == len(text) {
 		return fmt.Errorf("%s does not say views: [top]", recipe)
 	}
-	return os.WriteFile(recipe, two, 0o600)
+	// All boards show the same images. A bottom that is decoded before its top would look like a frozen camera.
+	reused := bytes.Replace(two, []byte(", refuse_repeated: true"), nil, 1)
+	if len(reused) == len(two) {
+		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
+	}
+	return os.WriteFile(recipe, reused, 0o600)
 }
 
 // start starts the node, the cameras, the conveyor and the PLC.
