@@ -37,7 +37,7 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	}
 	defer source.Close()
 	recipes := filepath.Join(d.dir, "recipes")
-	if err := errors.Join(writeDemoRecipe(recipes, source.Series()), shareFrames(filepath.Join(recipes, "demo-board.yaml"))); err != nil {
+	if err := errors.Join(writeDemoRecipe(recipes, source.Series()), allowRepeats(filepath.Join(recipes, "demo-board.yaml"))); err != nil {
 		return err
 	}
 	database, err := pgserver.Start(ctx)
@@ -82,9 +82,9 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	return sum.verdict()
 }
 
-// shareFrames changes the demo's recipe so that any node may judge: one that refuses repeated images keeps its frames
-// at the camera's node.
-func shareFrames(recipe string) error {
+// allowRepeats turns off the frozen-camera check of the demo's recipe. With it, frames stay at the camera's node, and
+// no image may be used twice in a row.
+func allowRepeats(recipe string) error {
 	text, err := os.ReadFile(recipe)
 	if err != nil {
 		return fmt.Errorf("read the demo's recipe: %w", err)

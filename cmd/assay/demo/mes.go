@@ -124,11 +124,7 @@ func (l *mesLine) writeRecipe(context.Context) (err error) {
 		return fmt.Errorf("%s does not say views: [top]", recipe)
 	}
 	// All boards show the same images. A bottom that is decoded before its top would look like a frozen camera.
-	reused := bytes.Replace(two, []byte(", refuse_repeated: true"), nil, 1)
-	if len(reused) == len(two) {
-		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
-	}
-	return os.WriteFile(recipe, reused, 0o600)
+	return errors.Join(os.WriteFile(recipe, two, 0o600), allowRepeats(recipe))
 }
 
 // start starts the node, the cameras, the conveyor and the PLC.
