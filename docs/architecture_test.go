@@ -95,7 +95,6 @@ var importRules = []importRule{
 	{
 		path:     "plc",
 		internal: []string{"inspection", "arming"},
-		external: []string{"github.com/simonvetter/modbus"},
 	},
 	{
 		path:     "custody",

@@ -172,7 +172,9 @@ plc:
   modbus:
     # host:port, usually with port 502. Empty: off.
     listen: ""
-    # One unit id per station: [{unit: 1, line: line-1, station: station-1}].
+    # One unit id per station: [{unit: 1, line: line-1, station: station-1}]. Add byte_order: low_first if the
+    # PLC keeps the first character of a string in the low byte (default: high_first), and s7_header: true for a
+    # Siemens STRING.
     stations: []
   # Lines of text over TCP.
   text:

@@ -29,15 +29,24 @@ type PLCConfig struct {
 // ModbusConfig configures the Modbus TCP server.
 type ModbusConfig struct {
 	Listen   string              `koanf:"listen" doc:"host:port, usually with port 502. Empty: off."`
-	Stations List[ModbusStation] `koanf:"stations" doc:"One unit id per station: [{unit: 1, line: line-1, station: station-1}]."`
+	Stations List[ModbusStation] `koanf:"stations" doc:"One unit id per station: [{unit: 1, line: line-1, station: station-1}]. Add byte_order: low_first if the PLC keeps the first character of a string in the low byte (default: high_first), and s7_header: true for a Siemens STRING."`
 }
 
-// ModbusStation gives a station its unit id.
+// ModbusStation gives a station its unit id, and says how its PLC stores strings.
 type ModbusStation struct {
 	Unit    int    `koanf:"unit" json:"unit"`
 	Line    string `koanf:"line" json:"line"`
 	Station string `koanf:"station" json:"station"`
+
+	ByteOrder string `koanf:"byte_order" json:"byte_order,omitempty"`
+	S7Header  bool   `koanf:"s7_header" json:"s7_header,omitempty"`
 }
+
+// The values of ModbusStation.ByteOrder. Empty means highByteFirst.
+const (
+	highByteFirst = "high_first"
+	lowByteFirst  = "low_first"
+)
 
 // TextConfig configures the text interface.
 type TextConfig struct {
@@ -104,6 +113,8 @@ func (c PLCConfig) validate(p *problems) {
 	p.require(m.Listen == "" || fixedPort(m.Listen), "plc.modbus.listen", "%q names no fixed port: write it like 10.0.0.5:502", m.Listen)
 	for i, s := range m.Stations {
 		p.require(s.Unit >= 0 && s.Unit <= 255, "plc.modbus.stations", "has unit %d: give 0 to 255", s.Unit)
+		p.require(slices.Contains([]string{"", highByteFirst, lowByteFirst}, s.ByteOrder), "plc.modbus.stations",
+			"has byte_order %q: give %s or %s", s.ByteOrder, highByteFirst, lowByteFirst)
 		twice := slices.ContainsFunc(m.Stations[:i], func(o ModbusStation) bool {
 			return o.Unit == s.Unit || o.Line == s.Line && o.Station == s.Station
 		})
@@ -137,14 +148,17 @@ func (p armedParts) LatestRun(ctx context.Context, line, station, serial string)
 func (n *Node) openPLC(context.Context) (err error) {
 	c := n.cfg.PLC
 	cfg := plc.Config{
-		Modbus: c.Modbus.Listen, Units: map[uint8]*arming.Station{}, Ready: n.readyForPart, Alarms: n.alarmBits,
+		Modbus: c.Modbus.Listen, Units: map[uint8]plc.Unit{}, Ready: n.readyForPart, Alarms: n.alarmBits,
 		Text: map[string]*arming.Station{}, Templates: c.Text.templates(),
 	}
 	if cfg.Allow, err = plc.ParseAllow(c.Allow); err != nil {
 		return err
 	}
 	for _, s := range c.Modbus.Stations {
-		cfg.Units[uint8(s.Unit)] = n.stations.Station(s.Line, s.Station)
+		cfg.Units[uint8(s.Unit)] = plc.Unit{
+			Station: n.stations.Station(s.Line, s.Station),
+			Format:  plc.StringFormat{LowByteFirst: s.ByteOrder == lowByteFirst, S7Header: s.S7Header},
+		}
 	}
 	for _, s := range c.Text.Stations {
 		cfg.Text[s.Listen] = n.stations.Station(s.Line, s.Station)

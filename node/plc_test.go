@@ -21,6 +21,7 @@ func TestPLCSettingsAreChecked(t *testing.T) {
 
 		"plc.modbus.stations=[{unit: 257, line: l, station: s}]":                               "0 to 255",
 		"plc.modbus.stations=[{unit: 1, line: l, station: a}, {unit: 1, line: l, station: b}]": "twice",
+		"plc.modbus.stations=[{unit: 1, line: l, station: s, byte_order: little}]":             "high_first or low_first",
 	} {
 		if _, err := node.Load("", nil, append(valid, set)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", set, err, want)

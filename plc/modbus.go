@@ -1,16 +1,15 @@
 package plc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/simonvetter/modbus"
 
 	"github.com/assay-vision/assay/arming"
 	"github.com/assay-vision/assay/inspection"
@@ -27,85 +26,85 @@ func (s *Server) listenModbus() error {
 	if s.cfg.Modbus == "" {
 		return nil
 	}
-	for id, station := range s.cfg.Units {
-		s.units[id] = &unit{server: s, station: station, cancel: map[*part]func(){}}
+	for id, cfg := range s.cfg.Units {
+		u := &unit{server: s, station: cfg.Station, cancel: map[*part]func(){}}
+		u.registers.format = cfg.Format
+		s.units[id] = u
 	}
-	server, err := modbus.NewServer(&modbus.ServerConfiguration{
-		URL: "tcp://" + s.cfg.Modbus, Timeout: idleTimeout, MaxClients: maxConnections,
-		Logger: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
-	}, handler{s, time.Now()})
-	if err == nil {
-		err = server.Start()
-	}
-	if err != nil {
+	if err := s.listen(s.cfg.Modbus, s.serveModbus); err != nil {
 		return fmt.Errorf("serve Modbus: %w: change plc.modbus.listen; port 502 needs CAP_NET_BIND_SERVICE", err)
 	}
-	s.closers = append(s.closers, server.Stop)
 	return nil
 }
 
-// handler implements modbus.RequestHandler. The library compares errors with ==, so none is wrapped.
-type handler struct {
-	server  *Server
-	started time.Time
-}
-
-func (h handler) serve(client string, id uint8, do func(*unit, netip.Addr) error) error {
-	host, allowed := h.server.admit(client)
-	switch u := h.server.units[id]; {
-	case !allowed || h.server.ctx.Err() != nil:
-		return modbus.ErrProtocolError // closes the connection; the library has no hook at accept
-	case u == nil:
-		return modbus.ErrGWTargetFailedToRespond
-	default:
-		return h.server.guard(func() error { return do(u, host) })
+// serveModbus answers the requests of one connection in their order.
+func (s *Server) serveModbus(_ context.Context, conn net.Conn, host netip.Addr) {
+	for conn.SetDeadline(time.Now().Add(idleTimeout)) == nil {
+		h, request, err := readMessage(conn)
+		if err != nil {
+			return
+		}
+		values, err := s.execute(host, h.Unit, request)
+		if writeMessage(conn, h, responsePDU(request, values, err)) != nil {
+			return
+		}
 	}
 }
 
-func unsupported(*unit, netip.Addr) error { return modbus.ErrIllegalFunction }
-
-func (h handler) HandleCoils(r *modbus.CoilsRequest) ([]bool, error) {
-	return nil, h.serve(r.ClientAddr, r.UnitId, unsupported)
+// execute carries out a request PDU, and returns the registers that it reads. A refused request changes nothing.
+func (s *Server) execute(host netip.Addr, unitID uint8, pdu []byte) ([]uint16, error) {
+	u := s.units[unitID]
+	if u == nil {
+		return nil, errUnknownUnit
+	}
+	c, err := parseCall(pdu)
+	if err != nil {
+		return nil, err
+	}
+	var read func() []uint16
+	switch {
+	case c.function == readInputRegisters && c.read.within(0, InputCount):
+		read = u.readInputs
+	case c.function == readInputRegisters:
+		return nil, errIllegalDataAddress
+	case c.read.within(HoldingInputs, InputCount):
+		read = u.readInputs
+		c.read.address -= HoldingInputs
+	case c.read.within(0, HoldingCount):
+		read = u.readHolding
+	default:
+		return nil, errIllegalDataAddress
+	}
+	if !c.write.within(0, HoldingCount) {
+		return nil, errIllegalDataAddress
+	}
+	if c.write.quantity > 0 {
+		if err := u.write(host, c.write.address, c.values); err != nil {
+			return nil, err
+		}
+	}
+	return read()[c.read.address:][:c.read.quantity], nil
 }
 
-func (h handler) HandleDiscreteInputs(r *modbus.DiscreteInputsRequest) ([]bool, error) {
-	return nil, h.serve(r.ClientAddr, r.UnitId, unsupported)
+func (u *unit) readHolding() []uint16 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Clone(u.registers.holding[:])
 }
 
-func (h handler) HandleHoldingRegisters(r *modbus.HoldingRegistersRequest) (values []uint16, err error) {
-	err = h.serve(r.ClientAddr, r.UnitId, func(u *unit, host netip.Addr) error {
-		if int(r.Addr)+int(r.Quantity) > HoldingCount {
-			return modbus.ErrIllegalDataAddress
-		}
-		if r.IsWrite {
-			return u.write(host, int(r.Addr), r.Args)
-		}
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		values = slices.Clone(u.registers.holding[r.Addr:][:r.Quantity])
-		return nil
-	})
-	return values, err
-}
-
-func (h handler) HandleInputRegisters(r *modbus.InputRegistersRequest) (values []uint16, err error) {
-	err = h.serve(r.ClientAddr, r.UnitId, func(u *unit, _ netip.Addr) error {
-		if int(r.Addr)+int(r.Quantity) > InputCount {
-			return modbus.ErrIllegalDataAddress
-		}
-		name, cfg := u.station.Name(), &h.server.cfg
-		ready, alarms := cfg.Ready(name.Line, name.Station), cfg.Alarms(name.Line, name.Station)
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		in := u.registers.inputs()
-		in[InputHeartbeat], in[InputAlarms] = uint16(time.Since(h.started)/heartbeatEvery), alarms
-		if ready {
-			in[InputReady] = 1
-		}
-		values = in[r.Addr:][:r.Quantity]
-		return nil
-	})
-	return values, err
+func (u *unit) readInputs() []uint16 {
+	name := u.station.Name()
+	ready := u.server.cfg.Ready(name.Line, name.Station)
+	alarms := u.server.cfg.Alarms(name.Line, name.Station)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	in := u.registers.inputs()
+	in[InputHeartbeat] = uint16(time.Since(u.server.started) / heartbeatEvery)
+	in[InputAlarms] = alarms
+	if ready {
+		in[InputReady] = 1
+	}
+	return in[:]
 }
 
 // unit connects a station's registers to its requests. It outlives connections.
@@ -140,7 +139,7 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	if host != u.writer {
 		if time.Since(u.wrote) < silence {
 			problem = fmt.Sprintf("%s wrote while %s controls the station: give each PLC its own unit id", host, u.writer)
-			return modbus.ErrServerDeviceBusy
+			return errServerDeviceBusy
 		}
 		u.registers.serialKnown = false
 	}
@@ -159,8 +158,9 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	if p == nil {
 		return nil
 	}
-	if u.arm(p); p.misuse != "" {
-		problem = fmt.Sprintf("request %d: %s", p.number, p.misuse)
+	u.arm(p)
+	if text := cmp.Or(p.misuse, p.warning); text != "" {
+		problem = fmt.Sprintf("request %d: %s", p.number, text)
 	}
 	return nil
 }

@@ -1,9 +1,7 @@
 package plc
 
 import (
-	"encoding/binary"
 	"math"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -15,6 +13,11 @@ const (
 	HoldingHeartbeat = 33
 	HoldingCount     = 34
 )
+
+const serialRegisters = HoldingRequest - HoldingSerial
+
+// HoldingInputs is where the input registers can be read as holding registers, by clients without function 4.
+const HoldingInputs = 100
 
 // Addresses of the input registers, which the node writes.
 const (
@@ -49,11 +52,16 @@ type part struct {
 	serial string
 	misuse string // why its slot never says OK
 	state  inspection.ArmState
+
+	warning string // a doubt about its serial that rejects no part
 }
 
 // registers is the memory of one station: a pure state machine that turns writes into requests, and their states into
 // input registers.
 type registers struct {
+	format      StringFormat
+	formatCheck formatCheck
+
 	holding     [HoldingCount]uint16
 	serialKnown bool // the serial was written since the node started, and by the PLC that is in control
 	slots       [Slots]*part
@@ -69,7 +77,9 @@ func (r *registers) write(address int, values []uint16) *part {
 	if address > HoldingRequest || address+len(values) <= HoldingRequest {
 		return nil
 	}
-	p := &part{number: r.holding[HoldingRequest], order: r.requests, serial: r.serial()}
+	raw := r.serialBytes()
+	serial, serialErr := r.format.decode(raw)
+	p := &part{number: r.holding[HoldingRequest], order: r.requests, serial: serial}
 	switch {
 	case p.number == 0:
 		for i := range r.slots {
@@ -86,9 +96,10 @@ func (r *registers) write(address int, values []uint16) *part {
 		p.misuse = "the number was used for two parts: change serial and number together, and write 0 after a restart"
 	case !r.serialKnown:
 		p.misuse = "no serial was written: write registers 0 to 32 in one request, with zeros for a part without a serial"
-	case inspection.ValidName("serial", p.serial) != nil:
-		p.misuse = "the serial is not text: write ASCII or UTF-8, high byte first"
+	case serialErr != nil:
+		p.misuse = serialErr.Error()
 	}
+	p.warning = r.formatCheck.observe(r.format, raw)
 	if r.armed != nil && r.armed.number == p.number {
 		r.armed = nil
 	}
@@ -98,17 +109,12 @@ func (r *registers) write(address int, values []uint16) *part {
 	return p
 }
 
-// serial ends at the first NUL: PLC strings keep the rest of a longer predecessor behind it.
-func (r *registers) serial() string {
+// serialBytes returns the serial registers in the order of the string, or zeros if their content is unknown.
+func (r *registers) serialBytes() []byte {
 	if !r.serialKnown {
-		return ""
+		return make([]byte, 2*serialRegisters)
 	}
-	var b []byte
-	for _, v := range r.holding[HoldingSerial:HoldingRequest] {
-		b = binary.BigEndian.AppendUint16(b, v)
-	}
-	serial, _, _ := strings.Cut(string(b), "\x00")
-	return inspection.CleanName(serial)
+	return r.format.unpack(r.holding[HoldingSerial:HoldingRequest])
 }
 
 func (r *registers) replace(slot int, p *part) {

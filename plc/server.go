@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -22,12 +23,18 @@ type Config struct {
 	Allow []netip.Prefix // the clients' addresses; empty: nobody
 
 	Modbus string                            // host:port; empty: off
-	Units  map[uint8]*arming.Station         // by unit id
+	Units  map[uint8]Unit                    // by unit id
 	Ready  func(line, station string) bool   // must not wait
 	Alarms func(line, station string) uint16 // must not wait
 
 	Text      map[string]*arming.Station // by host:port
 	Templates Templates
+}
+
+// Unit is a station as a Modbus client sees it.
+type Unit struct {
+	Station *arming.Station
+	Format  StringFormat // of the serial
 }
 
 // ParseAllow reads IP addresses, and networks in CIDR notation.
@@ -49,6 +56,7 @@ func ParseAllow(list []string) (allow []netip.Prefix, _ error) {
 type Server struct {
 	cfg     Config
 	log     *slog.Logger
+	started time.Time
 	units   map[uint8]*unit
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -66,7 +74,7 @@ type warning struct {
 
 // Listen opens the configured ports and serves them until Close.
 func Listen(cfg Config, log *slog.Logger) (*Server, error) {
-	s := &Server{cfg: cfg, log: log, units: map[uint8]*unit{}, warnings: map[string]warning{}}
+	s := &Server{cfg: cfg, log: log, started: time.Now(), units: map[uint8]*unit{}, warnings: map[string]warning{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	err := s.listenModbus()
 	for address, station := range cfg.Text {
@@ -90,6 +98,45 @@ func (s *Server) Close() (err error) {
 	}
 	s.work.Wait()
 	return err
+}
+
+// listen calls serve for each connection from an allowed host. The connection and its context end when serve returns,
+// or with Close.
+func (s *Server) listen(address string, serve func(context.Context, net.Conn, netip.Addr)) error {
+	listener, err := new(net.ListenConfig).Listen(s.ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	s.closers = append(s.closers, listener.Close)
+	open := make(chan struct{}, maxConnections)
+	start := func(conn net.Conn) bool {
+		host, allowed := s.admit(conn.RemoteAddr().String())
+		if !allowed || len(open) == cap(open) {
+			return false
+		}
+		open <- struct{}{}
+		return s.spawn(func() {
+			defer func() { <-open }()
+			ctx, cancel := context.WithCancel(s.ctx)
+			defer cancel()
+			context.AfterFunc(ctx, func() { _ = conn.Close() })
+			serve(ctx, conn, host)
+		})
+	}
+	s.spawn(func() {
+		for s.ctx.Err() == nil {
+			conn, err := listener.Accept()
+			if err != nil { // closed, or out of file descriptors
+				select {
+				case <-time.After(100 * time.Millisecond):
+				case <-s.ctx.Done():
+				}
+			} else if !start(conn) {
+				_ = conn.Close()
+			}
+		}
+	})
+	return nil
 }
 
 // spawn runs f in a goroutine that Close waits for. It returns false after Close.

@@ -53,7 +53,7 @@ func start(t *testing.T, allow string, templates Templates) *fixture {
 	for try := 0; f.server == nil && try < 10; try++ { // another test may take a port first
 		f.text = free()
 		f.server, err = Listen(Config{
-			Allow: allowed, Modbus: free(), Units: map[uint8]*arming.Station{1: f.Station},
+			Allow: allowed, Modbus: free(), Units: map[uint8]Unit{1: {Station: f.Station}},
 			Ready: func(_, _ string) bool { return true }, Alarms: func(_, _ string) uint16 { return 5 },
 			Text: map[string]*arming.Station{f.text: f.Station}, Templates: templates,
 		}, slog.New(slog.DiscardHandler))
@@ -131,7 +131,7 @@ func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	first, second := netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("127.0.0.3")
 	must(t, u.write(first, 0, append(block("A", 0), 1)))
 	u.wrote = u.wrote.Add(patience)
-	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, modbus.ErrServerDeviceBusy) {
+	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, errServerDeviceBusy) {
 		t.Fatalf("got %v, want busy", err)
 	}
 	u.wrote, u.heartbeat = time.Now().Add(-silence), u.heartbeat.Add(-silence)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -22,32 +23,13 @@ const (
 )
 
 func (s *Server) listenText(address string, station *arming.Station) error {
-	listener, err := new(net.ListenConfig).Listen(s.ctx, "tcp", address)
+	err := s.listen(address, func(ctx context.Context, conn net.Conn, _ netip.Addr) {
+		c := &session{server: s, station: station, conn: conn}
+		c.serve(ctx)
+	})
 	if err != nil {
 		return fmt.Errorf("serve text for %s: %w: change its listen in plc.text.stations", station.Name(), err)
 	}
-	s.closers = append(s.closers, listener.Close)
-	open := make(chan struct{}, maxConnections)
-	s.spawn(func() {
-		for s.ctx.Err() == nil {
-			conn, err := listener.Accept()
-			if err != nil { // closed, or out of file descriptors
-				select {
-				case <-time.After(100 * time.Millisecond):
-				case <-s.ctx.Done():
-				}
-				continue
-			}
-			if _, allowed := s.admit(conn.RemoteAddr().String()); allowed && len(open) < cap(open) {
-				open <- struct{}{}
-				session := &session{server: s, station: station, conn: conn}
-				if s.spawn(func() { defer func() { <-open }(); session.serve(s.ctx) }) {
-					continue
-				}
-			}
-			_ = conn.Close()
-		}
-	})
 	return nil
 }
 
@@ -61,9 +43,6 @@ type session struct {
 
 // serve leaves requests armed when the connection ends: their images may be under way, and ASK gets the verdict.
 func (c *session) serve(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	context.AfterFunc(ctx, func() { _ = c.conn.Close() })
 	c.answered = make(chan struct{})
 	close(c.answered)
 	lines := bufio.NewScanner(c.conn)

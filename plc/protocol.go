@@ -1,0 +1,161 @@
+package plc
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// This file has the wire format of the "MODBUS Application Protocol Specification V1.1b3" and of "MODBUS Messaging on
+// TCP/IP V1.0b". The library that our clients use cannot serve function 23.
+
+// Function codes.
+const (
+	readHoldingRegisters       = 3
+	readInputRegisters         = 4
+	writeSingleRegister        = 6
+	writeMultipleRegisters     = 16
+	readWriteMultipleRegisters = 23
+
+	exceptionFlag = 0x80 // set in the function code of a refusal
+)
+
+const (
+	maxPDUSize      = 253 // bytes: function code and data
+	maxReadQuantity = 125 // registers
+	spanSize        = 4   // bytes: address and quantity
+)
+
+// exception is a refusal that the client is told by its code.
+type exception uint8
+
+const (
+	errIllegalFunction     exception = 1
+	errIllegalDataAddress  exception = 2
+	errIllegalDataValue    exception = 3
+	errServerDeviceFailure exception = 4
+	errServerDeviceBusy    exception = 6
+	errUnknownUnit         exception = 11 // "gateway target device failed to respond"
+)
+
+func (e exception) Error() string { return fmt.Sprintf("Modbus exception %d", uint8(e)) }
+
+// header is the MBAP header, which precedes each protocol data unit (PDU).
+type header struct {
+	Transaction uint16
+	Protocol    uint16 // 0: Modbus
+	Length      uint16 // bytes of Unit and PDU
+	Unit        uint8
+}
+
+// readMessage returns a PDU of at least one byte. After an error the stream cannot be resynchronised.
+func readMessage(r io.Reader) (header, []byte, error) {
+	var h header
+	if err := binary.Read(r, binary.BigEndian, &h); err != nil {
+		return h, nil, err
+	}
+	size := int(h.Length) - 1
+	if h.Protocol != 0 || size < 1 || size > maxPDUSize {
+		return h, nil, errors.New("not a Modbus TCP header")
+	}
+	pdu := make([]byte, size)
+	_, err := io.ReadFull(r, pdu)
+	return h, pdu, err
+}
+
+// writeMessage sends a PDU in one write, because some PLCs expect it in one TCP segment.
+func writeMessage(w io.Writer, h header, pdu []byte) error {
+	h.Length = uint16(1 + len(pdu))
+	message, err := binary.Append(nil, binary.BigEndian, h)
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(append(message, pdu...))
+	return err
+}
+
+// span is a range of registers.
+type span struct{ address, quantity int }
+
+func parseSpan(data []byte) span {
+	return span{int(binary.BigEndian.Uint16(data)), int(binary.BigEndian.Uint16(data[2:]))}
+}
+
+func (s span) within(address, quantity int) bool {
+	return s.address >= address && s.address+s.quantity <= address+quantity
+}
+
+// call is a parsed request PDU. It writes, reads, or does both in that order.
+type call struct {
+	function    byte
+	write, read span     // quantity 0: none
+	values      []uint16 // to write
+}
+
+// parseCall returns an exception for an unknown function or malformed data. It does not check addresses.
+func parseCall(pdu []byte) (call, error) {
+	c := call{function: pdu[0]}
+	data := pdu[1:]
+	valid := false
+	switch c.function {
+	case readHoldingRegisters, readInputRegisters:
+		valid = len(data) == spanSize && c.parseRead(data)
+	case writeSingleRegister:
+		valid = len(data) == spanSize
+		if valid {
+			c.write = span{int(binary.BigEndian.Uint16(data)), 1}
+			c.values = []uint16{binary.BigEndian.Uint16(data[2:])}
+		}
+	case writeMultipleRegisters:
+		valid = c.parseWrite(data)
+	case readWriteMultipleRegisters:
+		valid = len(data) > spanSize && c.parseRead(data) && c.parseWrite(data[spanSize:])
+	default:
+		return c, errIllegalFunction
+	}
+	if !valid {
+		return c, errIllegalDataValue
+	}
+	return c, nil
+}
+
+func (c *call) parseRead(data []byte) bool {
+	c.read = parseSpan(data)
+	return c.read.quantity > 0 && c.read.quantity <= maxReadQuantity
+}
+
+// parseWrite reads a span, a byte count and the values.
+func (c *call) parseWrite(data []byte) bool {
+	if len(data) <= spanSize {
+		return false
+	}
+	c.write = parseSpan(data)
+	byteCount := int(data[spanSize])
+	values := data[spanSize+1:]
+	if c.write.quantity == 0 || byteCount != 2*c.write.quantity || byteCount != len(values) {
+		return false
+	}
+	for i := range c.write.quantity {
+		c.values = append(c.values, binary.BigEndian.Uint16(values[2*i:]))
+	}
+	return true
+}
+
+// responsePDU answers a request PDU with the registers that were read, or with err as an exception.
+func responsePDU(request []byte, values []uint16, err error) []byte {
+	function := request[0]
+	if err != nil {
+		code := errServerDeviceFailure
+		errors.As(err, &code)
+		return []byte{function | exceptionFlag, byte(code)}
+	}
+	if len(values) == 0 { // a write is confirmed by its own beginning
+		return request[:1+spanSize]
+	}
+	pdu := []byte{function, byte(2 * len(values))}
+	for _, value := range values {
+		pdu = binary.BigEndian.AppendUint16(pdu, value)
+	}
+	return pdu
+}

@@ -1,0 +1,110 @@
+package plc
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// StringFormat says how a PLC stores a string in registers. The zero value is a NUL-terminated string with its first
+// character in the high byte.
+type StringFormat struct {
+	LowByteFirst bool // the first character of each pair is in the low byte of its register
+	S7Header     bool // a Siemens STRING: one byte of capacity and one of length precede the characters
+}
+
+const (
+	s7HeaderSize = 2
+	// swappedRunLimit steps of a counter include a carry, which tells swapped digits from a fixed last character.
+	swappedRunLimit = 10
+)
+
+// unpack returns the bytes of registers in the order of the string.
+func (f StringFormat) unpack(registers []uint16) []byte {
+	var order binary.AppendByteOrder = binary.BigEndian
+	if f.LowByteFirst {
+		order = binary.LittleEndian
+	}
+	var raw []byte
+	for _, register := range registers {
+		raw = order.AppendUint16(raw, register)
+	}
+	return raw
+}
+
+// decode returns the serial in the unpacked serial registers. PLCs leave the rest of a longer string behind its end.
+func (f StringFormat) decode(raw []byte) (string, error) {
+	text, _, _ := bytes.Cut(raw, []byte{0})
+	if f.S7Header {
+		capacity, length := int(raw[0]), int(raw[1])
+		text = raw[s7HeaderSize:]
+		if length > capacity || length > len(text) {
+			return "", fmt.Errorf("the S7 header states %d of %d characters, and the registers hold %d: "+
+				"check s7_header and byte_order in plc.modbus.stations", length, capacity, len(text))
+		}
+		text = text[:length]
+	}
+	serial := inspection.CleanName(string(text))
+	if inspection.ValidName("serial", serial) != nil {
+		return serial, fmt.Errorf("the serial %q is not text: "+
+			"write ASCII or UTF-8, and check s7_header and byte_order in plc.modbus.stations", serial)
+	}
+	return serial, nil
+}
+
+// formatCheck looks for signs that a PLC's strings have another format than the configured one. No sign is proof, so
+// they cause a warning and reject no part.
+type formatCheck struct {
+	previous   [2 * serialRegisters]byte // of the last request
+	swappedRun int                       // requests in a row that count up by one when their bytes are swapped
+}
+
+// observe takes the unpacked serial registers of each new request, and returns a warning or "".
+func (c *formatCheck) observe(format StringFormat, raw []byte) string {
+	previous := c.previous
+	copy(c.previous[:], raw)
+	if format.S7Header { // in the wrong byte order, decode refuses the header
+		return ""
+	}
+	text, _, _ := bytes.Cut(raw, []byte{0})
+	end := len(text)
+	if end > s7HeaderSize && raw[1] < ' ' && raw[1] <= raw[0] && int(raw[1]) <= end-s7HeaderSize {
+		return fmt.Sprintf("the serial %q seems to begin with an S7 header: set s7_header in plc.modbus.stations", text)
+	}
+	swapped := swapBytes(raw)
+	if isSuccessor(swapBytes(previous[:]), swapped) {
+		c.swappedRun++
+	} else {
+		c.swappedRun = 0
+	}
+	// A swapped string of odd length has its last character behind the NUL. The rest of a longer string stands there
+	// too, but that does not change.
+	lostCharacter := end%2 == 0 && end < len(raw) && raw[end+1] > ' ' && raw[end+1] != previous[end+1]
+	if !lostCharacter && c.swappedRun < swappedRunLimit {
+		return ""
+	}
+	return fmt.Sprintf("the serial %q looks byte-swapped: if it is %q, change byte_order in plc.modbus.stations",
+		text, swapped)
+}
+
+// swapBytes returns the NUL-terminated string that raw holds in the other byte order.
+func swapBytes(raw []byte) string {
+	swapped := make([]byte, len(raw))
+	for i := range raw {
+		swapped[i] = raw[i^1]
+	}
+	text, _, _ := bytes.Cut(swapped, []byte{0})
+	return string(text)
+}
+
+// isSuccessor reports whether two serials differ only in their last digits, and those count up by one.
+func isSuccessor(serial, next string) bool {
+	const maxDigits = 18 // fit into an int64
+	start := max(len(strings.TrimRight(serial, "0123456789")), len(serial)-maxDigits)
+	number, err := strconv.ParseInt(serial[start:], 10, 64)
+	return err == nil && next == fmt.Sprintf("%s%0*d", serial[:start], len(serial)-start, number+1)
+}
