@@ -44,7 +44,8 @@ func Check(r *inspection.Recipe, m *models.Model) error {
 	for _, b := range models.Boxes(m.Manifest.Training.Ignore) {
 		if frame := m.Manifest.Training.Frame(); !r.Excludes(frame, b) {
 			fail("regions: the model was taught to ignore [%g, %g] to [%g, %g] in frames of %s, and finds nothing there: "+
-				"keep that image.size and an exclude region over it, or teach a new product", b.X1, b.Y1, b.X2, b.Y2, frame)
+				"keep that image.size and an exclude region over it (with alignment, larger by max_shift_px on each side), "+
+				"or teach a new product", b.X1, b.Y1, b.X2, b.Y2, frame)
 		}
 	}
 	needs := slices.ContainsFunc(m.Manifest.Inputs, models.Input.NeedsReference)

@@ -152,7 +152,7 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	facts := s.facts // a copy: a judgement lives longer than the sample, which holds the frame
 	ruling := job.Recipe.Judge(inspection.Observation{
 		Completed: true, View: job.Frame.View, Facts: &facts, Compared: in.compares, Unlike: s.unlike, Candidates: s.answer.Candidates, OnePerPlace: in.model.onePer, Unlisted: s.answer.Unlisted, Heatmap: heatmap,
-		Lighting: s.lighting,
+		Lighting: s.lighting, Distributions: s.distributions,
 	})
 	if in.model.lighting.Stated() {
 		in.model.lamps.observe(&job.Frame, s.lighting, start)

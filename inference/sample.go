@@ -28,6 +28,8 @@ type sample struct {
 	lighting string // as Observation.Lighting
 	answer   decode.Answer
 	timings  inspection.Timings
+
+	distributions [][]inspection.Candidate // as Observation.Distributions
 }
 
 var _ Task = (*sample)(nil)
@@ -143,6 +145,9 @@ func (s *sample) Read(outs []decode.Output, at int, start, end time.Time) (err e
 	from := time.Now()
 	if s.answer, err = s.in.model.decoder.Decode(outs, at, s.place); err != nil {
 		return fmt.Errorf("read the model's answer: %w", err)
+	}
+	if s.answer.Distribution != nil {
+		s.distributions = [][]inspection.Candidate{s.answer.Distribution}
 	}
 	s.timings.ComputeOutput = time.Since(from)
 	return nil

@@ -89,6 +89,7 @@ func newTiled(s *sample, order Order, g tiling.Grid) *tiled {
 	n := len(g.Tiles)
 	s.shared = imaging.NewPicture()
 	f := &tiled{sample: s, grid: g, order: order, heat: tiling.NewHeat(g), said: make([][]inspection.Candidate, n), parts: make([][]decode.Part, n), unlisted: make([]float64, n), spent: make([]inspection.Timings, n)}
+	s.distributions = make([][]inspection.Candidate, n)
 	f.refs.Store(1)
 	return f
 }
@@ -244,6 +245,13 @@ func (t *tile) Read(outs []decode.Output, at int, start, end time.Time) error {
 			return err
 		}
 	}
+	tile := f.grid.Tiles[t.at]
+	for i := range answer.Distribution {
+		answer.Distribution[i].Box = inspection.Box{
+			X1: float64(tile.Min.X), Y1: float64(tile.Min.Y), X2: float64(tile.Max.X), Y2: float64(tile.Max.Y),
+		}
+	}
+	f.distributions[t.at] = answer.Distribution
 	f.unlisted[t.at] = answer.Unlisted
 	f.said[t.at] = slices.DeleteFunc(answer.Candidates, func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt })
 	f.parts[t.at] = slices.DeleteFunc(answer.Parts, func(p decode.Part) bool { return p.Score < f.in.recipe.ReportAt })

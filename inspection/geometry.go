@@ -12,6 +12,11 @@ func finite(xs ...float64) bool {
 	return true
 }
 
+// encloses reports whether inner lies wholly inside b; lying on its edge is inside.
+func (b Box) encloses(inner Box) bool {
+	return b.X1 <= inner.X1 && b.Y1 <= inner.Y1 && inner.X2 <= b.X2 && inner.Y2 <= b.Y2
+}
+
 // applies reports whether the region applies to a view.
 func (g Region) applies(view string) bool { return g.View == "" || g.View == view }
 
@@ -92,4 +97,26 @@ func sides(p, q Point, b Box) (lo, hi float64) {
 		lo, hi = min(lo, s), max(hi, s)
 	}
 	return lo, hi
+}
+
+// inTemplate maps a box of the frame to the template, on which the regions of an aligning recipe are drawn. The shift
+// is rounded to whole px, as for the model. What lies beyond the template is put on its outermost pixels, so a region
+// that reaches the edge goes on behind it. Without a measured shift the box is unchanged.
+func (f *ImageFacts) inTemplate(b Box) Box {
+	if f == nil || !f.Aligned || !finite(f.ShiftX, f.ShiftY) {
+		return b
+	}
+	b.X1, b.X2 = unshift(b.X1, b.X2, f.ShiftX, f.Width)
+	b.Y1, b.Y2 = unshift(b.Y1, b.Y2, f.ShiftY, f.Height)
+	return b
+}
+
+// unshift is inTemplate for one axis of length px.
+func unshift(from, to, shift float64, length int) (float64, float64) {
+	shift = math.Round(shift)
+	if shift == 0 {
+		return from, to
+	}
+	end := float64(length)
+	return min(max(from-shift, 0), end-1), min(max(to-shift, 1), end)
 }

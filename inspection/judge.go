@@ -23,6 +23,7 @@ import (
 //	a class without a rule at or above report_at        UNDETERMINED  UNKNOWN_CLASS
 //	a full list that may lack what would be called      UNDETERMINED  MODEL_OUTPUT; not where a defect fails the frame
 //	a called defect                                     FAIL, REVIEW  DEFECT
+//	a classifier's ignored classes score too little     REVIEW        DEFECT; the likeliest other class is called
 //	more called defects than allowed                    FAIL          COUNT, also where one of them fails by itself
 //	none of these                                       PASS
 //
@@ -35,7 +36,8 @@ import (
 //
 // A defect is called when its score reaches review_at or reject_at. It is not called if its class is ignored, its
 // longer side is below the minimum size, it lies wholly inside one exclude region, or the view has include regions and
-// it touches none. A minimum size in mm counts as reached if the view has no scale.
+// it touches none. A minimum size in mm counts as reached if the view has no scale. Regions move with the measured
+// shift; boxes stay in pixels of the frame.
 //
 // With cross-class suppression (Observation.OnePerPlace), the called defect with the strictest verdict survives, then
 // the one with the highest score. max_count applies before suppression, max_defects after it.
@@ -50,7 +52,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	case !o.Completed:
 		return Ruling{Source: SourceRule, Reason: ReasonModelOutput, Detail: "the model did not finish or an output is missing"}
 	}
-	c := &evaluation{recipe: r, view: o.View, scale: r.Scale(o.View), lighting: o.Lighting}
+	c := &evaluation{recipe: r, view: o.View, facts: o.Facts, scale: r.Scale(o.View), lighting: o.Lighting}
 	c.checkImageFacts(o.Facts)
 	if o.Unlike != "" {
 		c.refuse(ReasonReference, "%s", o.Unlike)
@@ -65,6 +67,9 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	c.checkMaxCounts()
 	c.suppressOverlaps(o.OnePerPlace)
 	c.checkMaxDefects()
+	for _, distribution := range o.Distributions {
+		c.checkIgnoredScore(distribution)
+	}
 	ruling := c.ruling()
 	ruling.Heatmap = o.Heatmap
 	return ruling
@@ -74,6 +79,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 type evaluation struct {
 	recipe        *Recipe
 	view          string
+	facts         *ImageFacts // nil: the image was not measured
 	lighting      string
 	scale         float64
 	geometryValid bool // the recipe's pixel settings apply to the image
@@ -81,6 +87,7 @@ type evaluation struct {
 	called        []Defect
 	kept          []Defect
 	exceeded      []string // one message per exceeded count limit
+	doubt         string   // why min_ignored_score called a defect; empty: it did not
 }
 
 // refusal is a reason that rules out PASS.
@@ -151,12 +158,7 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 		c.refuse(ReasonModelOutput, "candidate %d (%s): box %v is inverted", i, k.Class, k.Box)
 		return
 	}
-	d := Defect{Class: k.Class, Score: k.Score, Box: k.Box, Mask: k.Mask, Verdict: Pass, Unit: c.recipe.ViewUnits[c.view]}
-	if c.scale > 0 && finite(c.scale) {
-		s := c.scale
-		d.BoxMM = &Box{X1: k.Box.X1 / s, Y1: k.Box.Y1 / s, X2: k.Box.X2 / s, Y2: k.Box.Y2 / s}
-	}
-	inPlace := c.geometryValid && c.assignRegion(&d)
+	d, inPlace := c.locate(k)
 	report := reaches(k.Score, c.recipe.ReportAt)
 	rule, known := c.recipe.Rule(k.Class)
 	if known {
@@ -173,6 +175,49 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	case report:
 		c.kept = append(c.kept, d)
 	}
+}
+
+// locate makes an uncalled defect of a candidate, and reports whether it may be called where it lies.
+func (c *evaluation) locate(k Candidate) (d Defect, inPlace bool) {
+	d = Defect{Class: k.Class, Score: k.Score, Box: k.Box, Mask: k.Mask, Verdict: Pass, Unit: c.recipe.ViewUnits[c.view]}
+	if c.scale > 0 && finite(c.scale) {
+		s := c.scale
+		d.BoxMM = &Box{X1: k.Box.X1 / s, Y1: k.Box.Y1 / s, X2: k.Box.X2 / s, Y2: k.Box.Y2 / s}
+	}
+	inPlace = c.geometryValid && c.assignRegion(&d)
+	return d, inPlace
+}
+
+// checkIgnoredScore calls the likeliest defect class for REVIEW if a classifier's ignored classes together score below
+// min_ignored_score. A model that is sure of a defect, but not of its kind, reaches no class's threshold.
+func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
+	var likeliest *Candidate
+	ignored, ignores := 0.0, false
+	for i, k := range distribution {
+		if rule, _ := c.recipe.Rule(k.Class); rule.Ignore {
+			ignored += k.Score
+			ignores = true
+		} else if likeliest == nil || k.Score > likeliest.Score {
+			likeliest = &distribution[i]
+		}
+	}
+	if !ignores || likeliest == nil || reaches(ignored, c.recipe.MinIgnoredScore) {
+		return
+	}
+	d, inPlace := c.locate(*likeliest)
+	if !inPlace || slices.ContainsFunc(c.called, func(other Defect) bool { return other.Box.encloses(d.Box) }) {
+		return
+	}
+	rule, _ := c.recipe.Rule(d.Class)
+	d.Code = rule.Code
+	d.Severity = rule.Severity
+	d.Called = true
+	d.Verdict = Review
+	at, _ := slices.BinarySearchFunc(c.called, d, compareDefects)
+	c.called = slices.Insert(c.called, at, d)
+	c.kept = slices.DeleteFunc(c.kept, func(other Defect) bool { return other.Class == d.Class && other.Box == d.Box })
+	c.doubt = fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
+		ignored, c.recipe.MinIgnoredScore)
 }
 
 // classVerdict returns a class rule's verdict on a defect: FAIL, REVIEW, or PASS if it is not called.
@@ -203,7 +248,8 @@ func reaches(score, threshold float64) bool { return !(float32(score) < float32(
 func (c *evaluation) assignRegion(d *Defect) bool {
 	var region *Region
 	centred, includes := false, false
-	centre := Box{X1: (d.Box.X1 + d.Box.X2) / 2, Y1: (d.Box.Y1 + d.Box.Y2) / 2}
+	box := c.facts.inTemplate(d.Box)
+	centre := Box{X1: (box.X1 + box.X2) / 2, Y1: (box.Y1 + box.Y2) / 2}
 	centre.X2, centre.Y2 = centre.X1, centre.Y1
 	for i := range c.recipe.Regions {
 		g := &c.recipe.Regions[i]
@@ -211,14 +257,14 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 			continue
 		}
 		if g.Exclude {
-			if g.covers(d.Box) {
+			if g.covers(box) {
 				d.Region, d.Unit = g.Name, cmp.Or(g.Unit, d.Unit)
 				return false
 			}
 			continue
 		}
 		includes = true
-		if !centred && g.touches(d.Box) {
+		if !centred && g.touches(box) {
 			at := g.touches(centre)
 			if region == nil || at {
 				region, centred = g, at
@@ -290,6 +336,9 @@ func (c *evaluation) ruling() Ruling {
 		worst := c.called[0]
 		verdicts = append(verdicts, worst.Verdict)
 		details = append(details, fmt.Sprintf("%d called, first %s at score %.3f asks for %s", len(c.called), worst.Class, worst.Score, worst.Verdict))
+	}
+	if c.doubt != "" {
+		details = append(details, c.doubt)
 	}
 	if len(c.exceeded) > 0 {
 		verdicts = append(verdicts, Fail)

@@ -173,6 +173,9 @@ type Observation struct {
 	// how the lighting differs from the training images; noted in Detail, no effect on the verdict
 	Lighting   string
 	Candidates []Candidate // everything at or above the decoder's floor, which is never above the recipe's report_at
+	// Distributions has the scores of all classes of a softmax classifier, however low: one list for the frame, or one
+	// for each tile. Other models have no lists, or empty ones.
+	Distributions [][]Candidate
 	// OnePerPlace is the IoU threshold of cross-class non-maximum suppression, which runs after the class rules. 0: no
 	// suppression.
 	OnePerPlace float64

@@ -1,6 +1,9 @@
 package inspection
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
 // Product is a taught model that judges on a node, with what operators have decided since it was made.
 type Product struct {
@@ -118,10 +121,18 @@ type TaughtProduct struct {
 }
 
 // Excludes reports whether the recipe takes only frames of one size, and calls nothing within a box in any view.
+// The box is fixed in the frame, so a region that moves with the part must cover it at every allowed shift.
 func (r *Recipe) Excludes(frame Size, b Box) bool {
 	for _, size := range r.Image.Size {
 		if size != frame {
 			return false
+		}
+	}
+	if r.Reference.Align == AlignTranslation {
+		shift := math.Round(r.Reference.MaxShiftPx)
+		b = Box{
+			X1: max(b.X1-shift, 0), X2: min(b.X2+shift, float64(frame.Width)),
+			Y1: max(b.Y1-shift, 0), Y2: min(b.Y2+shift, float64(frame.Height)),
 		}
 	}
 	return len(r.Image.Size) > 0 &&

@@ -25,6 +25,9 @@ type Recipe struct {
 	ReportAt      float64 // floor of kept candidates, in [0, 1]
 	MaxCandidates int     // kept candidates that were not called, at most
 	MaxDefects    int     // more called defects than this in one frame is FAIL; 0 means no limit
+	// MinIgnoredScore, in [0, 1], is what the ignored classes of a softmax classifier must score together for a frame to
+	// pass; 0 means no limit.
+	MinIgnoredScore float64
 
 	Views       []string      // the views that make a part complete; empty: any one frame does
 	PartTimeout time.Duration // how long the frames of a part are waited for, from its first one on
@@ -104,7 +107,8 @@ type Tiling struct {
 	Overlap       int // minimum overlap of adjacent tiles, px
 }
 
-// Region is a polygon in pixels of the frame as it came.
+// Region is a polygon in pixels of the frame as it came. With alignment it is in pixels of the template, and moves with
+// the part.
 type Region struct {
 	Name    string
 	View    string // empty: every view

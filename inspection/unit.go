@@ -68,7 +68,7 @@ func (r *Recipe) shows(view, unit string) bool {
 		slices.ContainsFunc(r.Regions, func(g Region) bool { return g.Unit == unit && !g.Exclude && g.applies(view) })
 }
 
-// elsewhere reports whether a box touches regions of other units only.
+// elsewhere reports whether a box of the template touches regions of other units only.
 func (r *Recipe) elsewhere(view, unit string, b Box) (other bool) {
 	for _, g := range r.Regions {
 		if !g.Exclude && g.Unit != "" && g.applies(view) && g.touches(b) {
@@ -86,7 +86,7 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			if r.elsewhere(f.Frame.View, unit, d.Box) {
+			if r.elsewhere(f.Frame.View, unit, j.Facts.inTemplate(d.Box)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}

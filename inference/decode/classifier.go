@@ -2,6 +2,7 @@ package decode
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -26,12 +27,30 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 	if err := d.activate(out, 0, scores); err != nil {
 		return Answer{}, err
 	}
-	var candidates []inspection.Candidate
+	var answer Answer
+	softmax := d.isSoftmax(scores)
 	for class, s := range scores {
+		candidate := inspection.Candidate{Class: d.labels[class], Score: decimal(s), Box: wholeFrame(p)}
 		if s >= d.floor {
-			candidates = append(candidates, inspection.Candidate{Class: d.labels[class], Score: decimal(s), Box: wholeFrame(p)})
+			answer.Candidates = append(answer.Candidates, candidate)
+		}
+		if softmax {
+			answer.Distribution = append(answer.Distribution, candidate)
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
-	return Answer{Candidates: candidates}, nil
+	slices.SortStableFunc(answer.Candidates, func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
+	return answer, nil
+}
+
+// softmaxTolerance is how far from 1 the sum of a softmax may be after its output was quantised to 8 bits.
+const softmaxTolerance = 0.05
+
+// isSoftmax reports whether the classes exclude each other. A manifest does not say whether the graph ends in a
+// softmax, so the sum of the scores decides.
+func (d *classifier) isSoftmax(scores []float64) bool {
+	sum := 0.0
+	for _, s := range scores {
+		sum += s
+	}
+	return d.activation != models.ActivationSigmoid && math.Abs(sum-1) <= softmaxTolerance
 }

@@ -39,6 +39,8 @@ type Answer struct {
 	// the score up to which the model may have seen more than it has rows for; 0: there was room left
 	Unlisted float64
 	Heatmap  *Map // nil where the model gives none
+	// Distribution has every class of a softmax classifier, also below the score floor; nil for other models.
+	Distribution []inspection.Candidate
 }
 
 // Best returns the candidates that stay where no recipe rules.

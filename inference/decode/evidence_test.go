@@ -562,3 +562,24 @@ func TestAClassHidesNoOtherWhereTheyShareNoTotal(t *testing.T) {
 		compare(t, got.Candidates, []inspection.Candidate{{Class: "logo", Score: 0.9, Box: box(2, 0, 5, 1)}, {Class: "scratch", Score: 0.8, Box: box(1, 0, 6, 1)}}, 1e-6, 1e-6)
 	}
 }
+
+func TestOnlyASoftmaxHasADistribution(t *testing.T) {
+	for _, c := range []struct {
+		name, activation string
+		output           []float32
+		classes          int
+	}{
+		{"softmax in the manifest, a class below the floor", "softmax", []float32{-30, 1, 2}, 3},
+		{"softmax in the graph", "none", []float32{0, 0.5, 0.5}, 3},
+		{"a quantised softmax", "none", []float32{5.0 / 256, 127.0 / 256, 122.0 / 256}, 3},
+		{"sigmoids in the graph", "none", []float32{0.1, 0.05, 0.2}, 0},
+		{"sigmoids that happen to sum to 1", "sigmoid", []float32{-30, 0, 0}, 0},
+	} {
+		output := "{decoder: classifier, tensors: {scores: s}, activation: " + c.activation + "}"
+		_, d := evidenceModel(t, "classify", output, "a", "b", "c")
+		got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, 3}, Data: c.output}}, 0, asIs)
+		if err != nil || len(got.Distribution) != c.classes {
+			t.Errorf("%s: got %v, %v, want %d classes", c.name, got.Distribution, err, c.classes)
+		}
+	}
+}

@@ -84,7 +84,10 @@ func (w *Worker) correlate(t *Template, gray *Picture) (image.Point, error) {
 	if err := w.shrink(gray, &small); err != nil {
 		return image.Point{}, err
 	}
-	found, _ := gocv.PhaseCorrelate(t.small, small, t.window)
+	// PhaseCorrelate multiplies both images by the window in place, unless it has to pad them for the DFT.
+	reference := t.small.Clone()
+	defer reference.Close()
+	found, _ := gocv.PhaseCorrelate(reference, small, t.window)
 	size, _ := coarse(gray.w, gray.h)
 	x, y := float64(found.X)*float64(gray.w)/float64(size.X), float64(found.Y)*float64(gray.h)/float64(size.Y)
 	if math.IsNaN(x) || math.IsNaN(y) || math.Abs(x) > float64(gray.w) || math.Abs(y) > float64(gray.h) {

@@ -18,6 +18,8 @@ const (
 	DefaultReportAt      = 0.05    // floor of kept candidates where the recipe states none
 	DefaultMaxCandidates = 100     // candidates kept beyond the called ones where the recipe states none
 	DefaultSeverity      = 3       // of a class that states none: the middle of 1 (cosmetic) .. 5 (safety)
+	// DefaultMinIgnoredScore asks a classifier to find a part more likely good than not.
+	DefaultMinIgnoredScore = 0.5
 
 	minBudget, maxBudget           = time.Millisecond, time.Hour
 	minPartTimeout, maxPartTimeout = time.Second, 24 * time.Hour
@@ -67,7 +69,8 @@ func read(source string, data []byte) *draft {
 		return d
 	}
 	d.root = d.object(n, "", "name", "model", "reference", "image", "tiling", "px_per_mm", "regions", "classes", "report_at",
-		"max_candidates", "max_defects", "views", "view_units", "part_timeout", "budget", "fallback", "keep", "learn", "noun")
+		"max_candidates", "max_defects", "min_ignored_score",
+		"views", "view_units", "part_timeout", "budget", "fallback", "keep", "learn", "noun")
 	if n.Kind != yaml.MappingNode {
 		return d
 	}
@@ -293,6 +296,7 @@ func (d *draft) polygon(n *yaml.Node, field string) []inspection.Point {
 
 func (d *draft) report() {
 	d.recipe.ReportAt = d.root.number("report_at", 0, 1, DefaultReportAt)
+	d.recipe.MinIgnoredScore = d.root.number("min_ignored_score", 0, 1, DefaultMinIgnoredScore)
 	d.recipe.MaxCandidates = d.root.integer("max_candidates", 0, 10_000, DefaultMaxCandidates, "write 0 to 10000")
 	d.recipe.MaxDefects = d.root.integer("max_defects", 1, maxCount, 0, "write 1 or more, or remove the line for no limit; to fail on the first defect use reject_at")
 }

@@ -86,7 +86,7 @@ func TestParseFull(t *testing.T) {
 			"scratch": {ReviewAt: 0.3, RejectAt: 0.9, MinSizeMM: 0.5, Severity: 3},
 			"dust":    {Ignore: true, Severity: 3},
 		},
-		ReportAt: 0.1, MaxCandidates: 50, MaxDefects: 9, Views: []string{"top", "bottom"}, PartTimeout: 2 * time.Minute, Budget: 1500 * time.Millisecond,
+		ReportAt: 0.1, MaxCandidates: 50, MaxDefects: 9, MinIgnoredScore: 0.5, Views: []string{"top", "bottom"}, PartTimeout: 2 * time.Minute, Budget: 1500 * time.Millisecond,
 		Fallback: inspection.Fail, Keep: inspection.KeepPolicy{PassEvery: 20},
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -102,7 +102,7 @@ func TestParseDefaults(t *testing.T) {
 	want := &inspection.Recipe{
 		Name: "board", Digest: got.Digest, Model: inspection.ModelSelector{Name: "pcb-pair"},
 		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5, Severity: DefaultSeverity}},
-		ReportAt: DefaultReportAt, MaxCandidates: DefaultMaxCandidates, PartTimeout: inspection.DefaultPartTimeout, Budget: 150 * time.Millisecond, Fallback: inspection.Undetermined,
+		ReportAt: DefaultReportAt, MinIgnoredScore: 0.5, MaxCandidates: DefaultMaxCandidates, PartTimeout: inspection.DefaultPartTimeout, Budget: 150 * time.Millisecond, Fallback: inspection.Undetermined,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("\n got %+v\nwant %+v", got, want)

@@ -1,0 +1,83 @@
+package inspection
+
+import (
+	"testing"
+	"time"
+)
+
+func aligningRecipe(regions ...Region) *Recipe {
+	r := boardRecipe()
+	r.Reference = ReferenceSpec{Align: AlignTranslation, MaxShiftPx: 40}
+	r.Regions = regions
+	return r
+}
+
+// shifted observes a part that lies dx, dy px from its template, with a defect at b on the template.
+func shifted(b Box, dx, dy float64) Observation {
+	o := seen(at("short", 0.9, b.X1+dx, b.Y1+dy, b.X2+dx, b.Y2+dy))
+	o.Facts.Aligned = true
+	o.Facts.ShiftX = dx + 0.3
+	o.Facts.ShiftY = dy - 0.3
+	return o
+}
+
+func TestRegionsMoveWithThePart(t *testing.T) {
+	exclude := Region{Name: "label", Exclude: true, Polygon: square(100, 100, 200, 200)}
+	include := Region{Name: "pads", Polygon: square(100, 100, 200, 200)}
+	for name, c := range map[string]struct {
+		region Region
+		defect Box
+		want   Verdict
+	}{
+		"beside an exclude region":     {exclude, Box{205, 150, 215, 160}, Fail},
+		"above an exclude region":      {exclude, Box{150, 90, 160, 95}, Fail},
+		"in an exclude region's edge":  {exclude, Box{190, 100, 200, 110}, Pass},
+		"in an include region's edge":  {include, Box{195, 100, 200, 105}, Fail},
+		"outside of an include region": {include, Box{205, 150, 215, 160}, Pass},
+	} {
+		for _, shift := range []Point{{0, 0}, {20, 12}, {-20, 12}, {20, -12}, {-20, -12}} {
+			o := shifted(c.defect, shift.X, shift.Y)
+			got := aligningRecipe(c.region).Judge(o)
+			if got.Verdict != c.want || got.Defects[0].Box != o.Candidates[0].Box {
+				t.Errorf("%s, shifted by %v: got %s at %v, want %s at the frame's pixels",
+					name, shift, got.Verdict, got.Defects[0].Box, c.want)
+			}
+		}
+	}
+}
+
+func TestARegionAtTheEdgeGoesOnBeyondTheTemplate(t *testing.T) {
+	beyond := shifted(Box{-15, 100, -5, 110}, 20, 0)
+	if got := aligningRecipe(Region{Polygon: square(0, 0, 640, 640)}).Judge(beyond); got.Verdict != Fail {
+		t.Errorf("everything is included: got %s, want FAIL", got.Verdict)
+	}
+	if got := aligningRecipe(Region{Exclude: true, Polygon: square(0, 0, 50, 640)}).Judge(beyond); got.Verdict != Pass {
+		t.Errorf("the rail is excluded: got %s, want PASS", got.Verdict)
+	}
+}
+
+func TestTheUnitsOfAPanelMoveWithIt(t *testing.T) {
+	r := aligningRecipe(
+		Region{Unit: "1", Polygon: square(0, 0, 200, 200)},
+		Region{Unit: "2", Polygon: square(200, 0, 400, 200)},
+	)
+	o := shifted(Box{185, 50, 195, 60}, 20, 0)
+	j := r.Judge(o).Judgement(Job{Recipe: r}, "node", o.Facts, Timings{}, time.Time{})
+	frame := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{j}}
+	frame.Effective = Effective(frame.Judgements, nil, nil)
+	var part Part
+	part.Add(r.PartSpec(), o.View, j.Verdict)
+	if got := r.UnitsMayPass(&part, InterlockTerms{}, []Result{frame}); got[0].Good || !got[1].Good {
+		t.Errorf("got %+v, want unit 1 bad and unit 2 good", got)
+	}
+}
+
+func TestAMovingRegionMustCoverABlindSpotAtEveryShift(t *testing.T) {
+	frame, blind := Size{640, 640}, Box{0, 100, 200, 200}
+	if aligningRecipe(Region{Exclude: true, Polygon: square(0, 100, 200, 200)}).Excludes(frame, blind) {
+		t.Error("a region of the blind spot's own size is said to cover it")
+	}
+	if !aligningRecipe(Region{Exclude: true, Polygon: square(0, 60, 240, 240)}).Excludes(frame, blind) {
+		t.Error("a region that is larger by max_shift_px is said not to cover it")
+	}
+}
