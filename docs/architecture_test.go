@@ -258,6 +258,7 @@ var importRules = []importRule{
 		},
 		external: []string{
 			"github.com/knadh/koanf", "github.com/go-viper/mapstructure/v2", "github.com/dustin/go-humanize",
+			"go.yaml.in/yaml/v3",
 			"google.golang.org/grpc", "github.com/oklog/ulid/v2",
 			"github.com/coreos/go-systemd/v22",
 			"github.com/prometheus/client_model", // status reads the counters that /metrics shows

@@ -1,5 +1,6 @@
 # The effective configuration of assayd. Every key may be left out.
 # The environment overrides it: ASSAYD_LISTEN__GRPC is listen.grpc; --set listen.grpc=... overrides both.
+# There a list is written as here, and its brackets may be left out: --set plc.allow=10.0.0.20,10.0.0.21.
 
 # The node's name and data directory.
 node:
@@ -31,9 +32,9 @@ listen:
   socket: ""
   # host:port for the review page, the REST API, /healthz, /readyz and /metrics. Port 0: any free one.
   http: "127.0.0.1:7071"
-  # Comma-separated host names that HTTP clients may use besides localhost and IP addresses: node1, node1.plant.
-  # Other names get status 421, to prevent DNS rebinding. Empty: none.
-  hosts: ""
+  # Host names that HTTP clients may use besides localhost and IP addresses: [node1, node1.plant]. Other names
+  # get status 421, to prevent DNS rebinding. Empty: none.
+  hosts: []
   # host:port for gossip among nodes, UDP and TCP. Port 0: any free one. Empty: port 7072 on the host of
   # listen.grpc if cluster.join is set; otherwise the node runs standalone.
   cluster: ""
@@ -222,7 +223,7 @@ stats:
   time_zone: ""
   # When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty:
   # one shift from midnight.
-  shifts: [06:00, 14:00, 22:00]
+  shifts: ["06:00", "14:00", "22:00"]
 
 # Notifications about parts.
 delivery:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -44,7 +45,7 @@ func (n *Node) openAccess(ctx context.Context) error {
 // certificateHosts returns the configured names and addresses for the node's certificate. Package certs adds the
 // machine's own.
 func (c Config) certificateHosts() []string {
-	hosts := c.Listen.hosts()
+	hosts := slices.Clone(c.Listen.Hosts)
 	for _, address := range []string{c.Listen.GRPC, c.Listen.HTTP, c.Cluster.Advertise} {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {

@@ -7,12 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/knadh/koanf/parsers/yaml"
 
 	"github.com/assay-vision/assay/delivery"
 	"github.com/assay-vision/assay/inspection"
@@ -101,21 +98,6 @@ func destinations[C consumerConfig](key string, l List[C]) (all []delivery.Desti
 		all = append(all, d)
 	}
 	return all, nil
-}
-
-// entriesHook parses a List from a string in the environment or --set.
-func entriesHook(from, to reflect.Type, value any) (any, error) {
-	if from.Kind() != reflect.String || to.Kind() != reflect.Slice || to.Elem().Kind() != reflect.Struct {
-		return value, nil
-	}
-	list, err := yaml.Parser().Unmarshal([]byte("list: " + fmt.Sprint(value)))
-	if err != nil {
-		return nil, fmt.Errorf("%q is not a list: write it like [{key: value, ...}], and quote values with braces", value)
-	}
-	if list["list"] == nil {
-		return []any{}, nil
-	}
-	return list["list"], nil
 }
 
 func (c ConsumerConfig) subscription() (delivery.Subscription, error) {

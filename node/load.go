@@ -126,7 +126,7 @@ func decode(k *koanf.Koanf, cfg *Config) error {
 		Result:           cfg,
 		WeaklyTypedInput: true, // the environment and --set supply only strings
 		ErrorUnused:      true,
-		DecodeHook:       mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook, entriesHook, mapstructure.TextUnmarshallerHookFunc()),
+		DecodeHook:       mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook, mapstructure.TextUnmarshallerHookFunc()),
 	}})
 	if err != nil {
 		return fmt.Errorf("configuration: %s; `assayd config` shows each key with its description and default", oneLine(err))
@@ -166,14 +166,6 @@ func numberToBytes(from, to reflect.Type, value any) (any, error) {
 		return fmt.Sprint(value), nil
 	}
 	return value, nil
-}
-
-// listHook splits the lists of the environment and of --set at their commas.
-func listHook(from, to reflect.Type, value any) (any, error) {
-	if to != reflect.TypeFor[[]string]() || from.Kind() != reflect.String {
-		return value, nil
-	}
-	return strings.FieldsFunc(fmt.Sprint(value), func(r rune) bool { return r == ',' || r == ' ' }), nil
 }
 
 // dropEmptySections lets a section whose every line is commented out mean its defaults.
@@ -259,6 +251,7 @@ func (c Config) Print(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# The effective configuration of assayd. Every key may be left out.\n")
 	fmt.Fprintf(&b, "# The environment overrides it: %sLISTEN__GRPC is listen.grpc; --set listen.grpc=... overrides both.\n", EnvPrefix)
+	b.WriteString("# There a list is written as here, and its brackets may be left out: --set plc.allow=10.0.0.20,10.0.0.21.\n")
 	printFields(&b, reflect.ValueOf(c), "")
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -281,7 +274,7 @@ func printFields(b *strings.Builder, v reflect.Value, indent string) {
 		format, shown := "%s%s: %v\n", value.Interface()
 		switch list, ok := shown.([]string); {
 		case ok:
-			shown = "[" + strings.Join(list, ", ") + "]"
+			shown = formatNames(list)
 		case value.Kind() == reflect.String:
 			format = "%s%s: %q\n"
 		}

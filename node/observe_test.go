@@ -97,7 +97,7 @@ func family(text, line string) string {
 }
 
 func TestTheNodeAnswersToItsNames(t *testing.T) {
-	n := nodetest.Start(t, func(c *node.Config) { c.Listen.Hosts = "node1, node1.plant," })
+	n := nodetest.Start(t, func(c *node.Config) { c.Listen.Hosts = []string{"node1", "node1.plant"} })
 	for host, want := range map[string]int{n.HTTPAddr(): 200, "node1": 200, "node1.plant:7071": 200, "evil.example": 421} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.HTTPAddr()+"/healthz", nil)
 		if err != nil {

@@ -32,7 +32,6 @@ spec:
             - --set=access.admin_key_file=/run/secrets/assay/admin.key
             - {{ join "," $hosts | print "--set=listen.hosts=" | quote }}
             {{- range $key, $value := .Values.settings }}
-            {{- if and (kindIs "slice" $value) (first $value | kindIs "map" | not) }}{{ $value = join "," $value }}{{ end }}
             - {{ printf "--set=%s=%s" $key (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
             {{- end }}
           ports:
