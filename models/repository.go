@@ -191,7 +191,7 @@ func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	last, ok := acts.last(name)
 	if ok {
 		if from != "" && want != last.To {
-			note = fmt.Sprintf("%s says %q and is not looked at any more: version %s was activated on %s by %s", from, want, last.To, last.At.Format(time.DateTime), last.By)
+			note = fmt.Sprintf("%s says %q and is not looked at any more: version %s was activated on %s by %s", from, want, last.To, last.At.Format(time.RFC3339), last.By)
 		}
 		want, from, err, remedy = last.To, "the record of activations", nil, "activate"
 	}
@@ -211,7 +211,7 @@ func (s *snapshot) settle(name string, roots []Root, acts *record) {
 	}
 	switch {
 	case best >= 0 && last.Digest != "" && s.entries[best].Model != nil && s.entries[best].Model.Ref.Digest != last.Digest:
-		err := otherFiles(s.entries[best].Model.Ref, last.Digest, fmt.Sprintf("was activated on %s by %s", last.At.Format(time.DateTime), last.By))
+		err := otherFiles(s.entries[best].Model.Ref, last.Digest, fmt.Sprintf("was activated on %s by %s", last.At.Format(time.RFC3339), last.By))
 		s.entries[best].Note, s.broken[name] = err.Error(), fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	case best >= 0:
 		s.entries[best].Active, s.entries[best].Note = true, note

@@ -114,7 +114,8 @@ func boolField(field *bool) func(string) error {
 
 func timeField(field **timestamppb.Timestamp) func(string) error {
 	return func(v string) error {
-		t, err := time.Parse(timeFormat, v)
+		// A zone's plus sign arrives as a space if the time was pasted into a URL.
+		t, err := time.Parse(timeFormat, strings.Replace(v, " ", "+", 1))
 		if err != nil {
 			return fmt.Errorf("%w: %q is not a time such as 2026-01-31T08:00:00Z", inspection.ErrInvalid, v)
 		}

@@ -89,7 +89,7 @@ func (a *app) showCerts(r *assayv1.ListCertificatesResponse) error {
 				end = "revoked"
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", c.GetName(), c.GetRole(), cli.Dash(strings.Join(c.GetLines(), ", ")), cli.Dash(c.GetStation()), cli.Dash(c.GetCamera()),
-				c.GetCreated().AsTime().Format("2006-01-02 15:04"), end, c.GetSerial())
+				cli.Time(c.GetCreated().AsTime()), end, c.GetSerial())
 		}
 	})
 }
@@ -99,7 +99,7 @@ func formatExpiry(at time.Time) string {
 	if at.Year() == 9999 {
 		return "never"
 	}
-	return at.Format("2006-01-02 15:04")
+	return cli.Time(at)
 }
 
 // certificates reads what a node sent as PEM.
@@ -216,7 +216,7 @@ func (a *app) replaceCACommand() *cobra.Command {
 			return a.withCertificates(cmd, "replace the CA", func(ctx context.Context, c assayv1.CertificateServiceClient) error {
 				_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
 				if err == nil {
-					fmt.Fprintf(a.Out, "The CA was replaced. The old one stays valid until %s.\n", time.Now().Add(overlap).Format("2006-01-02 15:04"))
+					fmt.Fprintf(a.Out, "The CA was replaced. The old one stays valid until %s.\n", cli.Time(time.Now().Add(overlap)))
 				}
 				return err
 			})

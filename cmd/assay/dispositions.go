@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/inspection"
@@ -31,7 +30,7 @@ func (a *app) dispositionTable(result *assayv1.Result) error {
 			if d.Kind != inspection.Withdrawn && !standing[d.ID] {
 				kind += " (withdrawn)"
 			}
-			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", d.At.Local().Format(time.DateTime), cli.Plain(d.Operator), cli.Plain(kind), cli.Plain(targetOf(r, d)), cli.OneLine(cli.Dash(d.Comment)))
+			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", cli.Time(d.At), cli.Plain(d.Operator), cli.Plain(kind), cli.Plain(targetOf(r, d)), cli.OneLine(cli.Dash(d.Comment)))
 		}
 	})
 }

@@ -33,10 +33,10 @@ func TestDispositionsAreShown(t *testing.T) {
 	}
 	want := []string{
 		"AT BY DISPOSITION TARGET COMMENT",
-		"2026-11-22 08:00:00 Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
-		"2026-11-22 08:00:00 Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
-		"2026-11-22 08:00:00 " + `"\x1b[31mAnn" escape a missed defect, spur at ` + boxOf(proto.FromBox(r.Dispositions[2].Box), 1) + " px -",
-		"2026-11-22 08:00:00 Ann judged_bad the frame -",
+		cli.Time(at) + " Li Wei false_call (withdrawn) defect 2 of judgement 0, short dust again",
+		cli.Time(at) + " Li Wei withdrawn false_call, defect 2 of judgement 0, short -",
+		cli.Time(at) + " " + `"\x1b[31mAnn" escape a missed defect, spur at ` + boxOf(proto.FromBox(r.Dispositions[2].Box), 1) + " px -",
+		cli.Time(at) + " Ann judged_bad the frame -",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

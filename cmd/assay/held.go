@@ -22,7 +22,7 @@ func (a *app) heldTable(rows []*assayv1.Result) error {
 				}
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, cli.Plain(cli.Dash(r.Frame.Serial)), cli.Plain(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
-				hold.At.Local().Format("01-02 15:04"), cli.Plain(hold.Operator), cli.OneLine(cli.Dash(hold.Comment)))
+				cli.Time(hold.At), cli.Plain(hold.Operator), cli.OneLine(cli.Dash(hold.Comment)))
 		}
 	})
 }

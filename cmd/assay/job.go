@@ -92,7 +92,7 @@ func (a *app) printOrders(resp *assayv1.GetJobResponse) error {
 	}
 	return a.Table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
 		for _, o := range append([]*assayv1.JobOrder{resp.GetJob()}, resp.GetEarlier()...) {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", o.GetTime().AsTime().Local().Format(receivedFormat), cli.Dash(o.GetLot()), cli.Dash(o.GetWorkOrder()),
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.Time(o.GetTime().AsTime()), cli.Dash(o.GetLot()), cli.Dash(o.GetWorkOrder()),
 				cli.Dash(o.GetProduct()), cli.Dash(o.GetRecipe()), o.GetExpected(), cli.Plain(o.GetBy()))
 		}
 	})

@@ -122,10 +122,10 @@ func (a *app) listKeysCommand() *cobra.Command {
 					case k.GetRevoked():
 						ends = "revoked"
 					case k.GetExpires() != nil:
-						ends = k.GetExpires().AsTime().Format("2006-01-02 15:04")
+						ends = cli.Time(k.GetExpires().AsTime())
 					}
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.GetName(), k.GetRole(), cli.Dash(strings.Join(k.GetLines(), ", ")), cli.Dash(k.GetStation()), cli.Dash(k.GetCamera()),
-						k.GetCreated().AsTime().Format("2006-01-02 15:04"), ends, k.GetBy())
+						cli.Time(k.GetCreated().AsTime()), ends, k.GetBy())
 				}
 			})
 		},

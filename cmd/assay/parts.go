@@ -90,13 +90,13 @@ func registerPartFilter(flags *pflag.FlagSet, filter *assayv1.PartFilter) {
 // partColumns are what partRow fills.
 func partColumns() []cli.Column {
 	return []cli.Column{{Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "LINE/STATION", Width: 20}, {Name: "RUN", Width: 4, Drop: 3},
-		{Name: "FIRST FRAME", Width: len(receivedFormat), Drop: 2}, {Name: "LOT", Width: 12, Drop: 4}, {Name: "ID", Width: 32, Drop: 1}, {Name: "VIEWS", Width: cli.LastColumn}}
+		{Name: "FIRST FRAME", Width: cli.TimeWidth(), Drop: 2}, {Name: "LOT", Width: 12, Drop: 4}, {Name: "ID", Width: 32, Drop: 1}, {Name: "VIEWS", Width: cli.LastColumn}}
 }
 
 func partRow(p *assayv1.Part) []string {
 	return []string{
 		cli.Dash(p.GetSerial()), verdictName(p.GetVerdict()), p.GetLine() + "/" + p.GetStation(), fmt.Sprint(p.GetRun()),
-		p.GetFirst().AsTime().Local().Format(receivedFormat), cli.Dash(p.GetLot()), p.GetId(), viewsOf(p),
+		cli.Time(p.GetFirst().AsTime()), cli.Dash(p.GetLot()), p.GetId(), viewsOf(p),
 	}
 }
 

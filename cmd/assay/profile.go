@@ -59,7 +59,7 @@ func (a *app) describeProfile(p *assayv1.ProfileModelResponse) error {
 		how = "kept from an earlier start"
 	}
 	fmt.Fprintf(a.Out, "\n%s@%s on %s, measured %s in %s, %s\n", p.GetModel().GetName(), p.GetModel().GetVersion(), p.GetDevice(),
-		p.GetMeasured().AsTime().Local().Format(time.DateTime), p.GetTook().AsDuration().Round(time.Millisecond), how)
+		cli.Time(p.GetMeasured().AsTime()), p.GetTook().AsDuration().Round(time.Millisecond), how)
 	switch {
 	case p.GetIdle() == nil && !p.GetComplete():
 		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism was not measured")

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -93,13 +92,10 @@ const resultsHelp = "List the newest results, show one by id, or follow changes 
 	"them for retraining with 'assayd teach --add'.\n\n" +
 	"Exit status: 0 success, 1 an error, 2 wrong usage."
 
-// receivedFormat is how tables show a time.
-const receivedFormat = "01-02 15:04:05.000"
-
 // resultColumns are what resultRow fills.
 func resultColumns() []cli.Column {
 	return []cli.Column{{Name: "ID", Width: 32}, {Name: "SERIAL", Width: 20}, {Name: "VERDICT", Width: 12}, {Name: "SCORE", Width: 5, Drop: 1},
-		{Name: "RECEIVED", Width: len(receivedFormat), Drop: 2},
+		{Name: "RECEIVED", Width: cli.TimeWidth(), Drop: 2},
 		{Name: "INFER MS", Width: 8, Drop: 4}, {Name: "LINE/STATION/CAMERA", Width: 24, Drop: 5}, {Name: "IMAGE", Width: 7, Drop: 3}, {Name: cli.WhyColumn, Width: cli.LastColumn}}
 }
 
@@ -201,7 +197,7 @@ func resultRow(r *assayv1.Result) []string {
 	}
 	return []string{
 		r.GetId(), cli.Dash(r.GetFrame().GetSerial()), verdictName(r.GetEffective().GetVerdict()), scoreColumn(r),
-		r.GetReceived().AsTime().Local().Format(receivedFormat), infer,
+		cli.Time(r.GetReceived().AsTime()), infer,
 		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(), imageColumn(r.GetImage()), cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()), r.GetEffective().GetReason(), j.GetDetail()),
 	}
 }
@@ -310,7 +306,7 @@ func (a *app) describeResult(r *assayv1.Result) error {
 		}
 	}
 	for _, n := range r.GetAnnounced() {
-		fmt.Fprintf(a.Out, "\nAnnounced: %s by %s %s at %s\n", verdictName(n.GetVerdict()), strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")), n.GetReason(), n.GetAt().AsTime().Local().Format(time.RFC3339Nano))
+		fmt.Fprintf(a.Out, "\nAnnounced: %s by %s %s at %s\n", verdictName(n.GetVerdict()), strings.ToLower(trimEnum(n.GetSource().String(), "SOURCE_")), n.GetReason(), cli.Time(n.GetAt().AsTime()))
 	}
 	return a.dispositionTable(r)
 }
@@ -350,7 +346,7 @@ func timeOf(t *timestamppb.Timestamp) string {
 	if t == nil {
 		return ""
 	}
-	return t.AsTime().Local().Format(time.RFC3339Nano)
+	return cli.Time(t.AsTime())
 }
 
 func encoderOf(f *assayv1.FrameInfo) string {

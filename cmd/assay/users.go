@@ -101,7 +101,7 @@ func (a *app) listAccounts(accounts []*assayv1.Account) error {
 	}
 	return a.Table("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
 		for _, u := range accounts {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", u.GetName(), u.GetRole(), cli.Dash(strings.Join(u.GetLines(), ", ")), u.GetCreated().AsTime().Format("2006-01-02 15:04"), u.GetBy())
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", u.GetName(), u.GetRole(), cli.Dash(strings.Join(u.GetLines(), ", ")), cli.Time(u.GetCreated().AsTime()), u.GetBy())
 		}
 	})
 }

@@ -266,7 +266,7 @@ func (a *app) printHistory(all []*assayv1.Activation) error {
 			}
 			continue
 		}
-		rows = append(rows, []string{x.GetTime().AsTime().Local().Format(time.DateTime), cli.Plain(x.GetName()), x.GetAct(), cli.Dash(x.GetFrom()), cli.Dash(x.GetTo()),
+		rows = append(rows, []string{cli.Time(x.GetTime().AsTime()), cli.Plain(x.GetName()), x.GetAct(), cli.Dash(x.GetFrom()), cli.Dash(x.GetTo()),
 			fmt.Sprintf("%.12s", x.GetDigest()), cli.Plain(x.GetBy()), cli.Plain(x.GetPeer()), cli.Plain(x.GetReason())})
 	}
 	if a.JSON {

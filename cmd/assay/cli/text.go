@@ -216,6 +216,15 @@ func CountNames(names []string) string {
 	return strings.Join(order, ", ")
 }
 
+// Time formats t as RFC 3339 in the local zone, cut to milliseconds. Flags such as --from accept the result.
+func Time(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }
+
+// TimeWidth returns the width of a column of times, in characters. It allows for a zone that is UTC only in winter.
+func TimeWidth() int {
+	now := time.Now()
+	return max(len(Time(now)), len(Time(now.AddDate(0, 6, 0))))
+}
+
 // Milliseconds formats d with one decimal and no unit.
 func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/1e6) }
 
