@@ -229,8 +229,7 @@ func (d *Desk) Announce(ctx context.Context, key inspection.FrameKey, a inspecti
 
 // Drop durably records frames that the camera discarded or never sent.
 func (d *Desk) Drop(ctx context.Context, drop inspection.Drop) error {
-	key := drop.Key
-	key.Seq = drop.First
+	key := drop.KeyOf(drop.First)
 	if err := drop.Validate(); err != nil {
 		return fmt.Errorf("record drop of %s: %w", key, err)
 	}

@@ -97,8 +97,8 @@ func TestDeskOnTheStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(page.Results) != frames+3 {
-		t.Errorf("%d results, want %d frames and 3 gaps", len(page.Results), frames)
+	if len(page.Results) != frames+1 {
+		t.Errorf("%d results, want %d frames and one gap", len(page.Results), frames)
 	}
 	for _, r := range page.Results {
 		want, judgements := []inspection.Verdict{inspection.Pass, inspection.Fail}[r.Frame.Key.Seq%2], 1

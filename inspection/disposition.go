@@ -24,6 +24,9 @@ const (
 // MaxComment bounds the comment of a Disposition in bytes.
 const MaxComment = 1000
 
+// MaxDispositions bounds the dispositions that one call records. One on a part counts once for each of its frames.
+const MaxDispositions = 256
+
 // Disposition is an operator's decision on a result or on one of its defects. It is appended and overwrites nothing.
 type Disposition struct {
 	ID        string          `json:"id"` // idempotency key from the client, unique per result
@@ -88,14 +91,17 @@ func (d Disposition) AppliesToWholeFrame() bool {
 // disposition with its Of id. Withdrawing a withdrawal restores that disposition.
 func ActiveDispositions(ds []Disposition) []Disposition {
 	withdrawn := make([]bool, len(ds))
+	var targets map[string]bool // of the withdrawals after i that are in force
 	for i, d := range slices.Backward(ds) {
+		withdrawn[i] = targets[d.ID]
 		if d.Kind != Withdrawn {
 			continue
 		}
 		if !withdrawn[i] {
-			if at := slices.IndexFunc(ds[:i], func(w Disposition) bool { return w.ID == d.Of }); at >= 0 {
-				withdrawn[at] = true
+			if targets == nil {
+				targets = map[string]bool{}
 			}
+			targets[d.Of] = true
 		}
 		withdrawn[i] = true
 	}

@@ -23,14 +23,29 @@ func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 		return fmt.Errorf("%w: %s was decided on revision %d, the current one is %d%s: read it again, and ask the person again",
 			ErrStale, d.Kind, d.Revision, revision, latest)
 	}
+	if !slices.ContainsFunc(recorded, func(other Disposition) bool {
+		return other.Operator != d.Operator && (d.Kind == Withdrawn || d.Softens(other))
+	}) {
+		return nil
+	}
 	// Before and after are compared because a withdrawal can remove a disposition, or bring a withdrawn one back.
 	before, after := ActiveDispositions(recorded), ActiveDispositions(append(slices.Clip(recorded), d))
-	added := slices.DeleteFunc(slices.Clone(after), func(a Disposition) bool { return slices.Contains(before, a) })
+	stays := make(map[string]bool, len(before))
+	for _, b := range before {
+		stays[b.ID] = false
+	}
+	var added []Disposition
+	for _, a := range after {
+		if _, was := stays[a.ID]; !was {
+			added = append(added, a)
+		}
+		stays[a.ID] = true
+	}
 	for _, other := range before {
 		if other.Operator == d.Operator {
 			continue
 		}
-		if !slices.Contains(after, other) || slices.ContainsFunc(added, func(a Disposition) bool { return a.Softens(other) }) {
+		if !stays[other.ID] || slices.ContainsFunc(added, func(a Disposition) bool { return a.Softens(other) }) {
 			return fmt.Errorf("%w: %s states no revision and would overrule %s by %s: show that to the person, and send the revision that was shown",
 				ErrStale, d.Kind, other.Kind, other.Operator)
 		}

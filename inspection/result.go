@@ -63,7 +63,7 @@ type Announcement struct {
 	At      time.Time `json:"at"`
 }
 
-// MaxDrop bounds the frames of one Drop, each of which becomes a row in one transaction while every other commit waits.
+// MaxDrop bounds the frames of one Drop. Recording it reads the results that its range has already.
 const MaxDrop = 10_000
 
 // Drop is a range of frames of one stream that the camera discarded or never sent: seqs First..Last, inclusive.
@@ -79,6 +79,18 @@ type Drop struct {
 	Recipe    string    // of all these frames; empty where it is not known
 	Detail    string    // one sentence for a person; may be empty
 	Part      *PartSpec // of that recipe; nil where it is not known
+}
+
+// KeyOf returns the key of the frame with a seq in d's stream.
+func (d Drop) KeyOf(seq uint64) FrameKey {
+	key := d.Key
+	key.Seq = seq
+	return key
+}
+
+// Holds reports whether a frame is in d's range.
+func (d Drop) Holds(key FrameKey) bool {
+	return d.First <= key.Seq && key.Seq <= d.Last && key == d.KeyOf(key.Seq)
 }
 
 // MaxDetail bounds the detail of a Drop in bytes.
@@ -97,9 +109,7 @@ func TruncateDetail(s string) string {
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that d breaks, or nil.
 func (d Drop) Validate() error {
-	first := d.Key
-	first.Seq = d.First
-	if err := first.Validate(); err != nil {
+	if err := d.KeyOf(d.First).Validate(); err != nil {
 		return err
 	}
 	switch {

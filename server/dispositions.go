@@ -10,9 +10,6 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxDispositions limits the dispositions in one call.
-const maxDispositions = 1000
-
 func (g *resultService) Dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assayv1.DisposeResponse, error) {
 	resp, err := g.srv.dispose(ctx, r)
 	if err != nil {
@@ -40,8 +37,8 @@ func (s *Server) dispose(ctx context.Context, r *assayv1.DisposeRequest) (*assay
 
 // parseDispositions converts a request's dispositions and checks their author.
 func parseDispositions(ctx context.Context, operator string, dispositions []*assayv1.Word) ([]inspection.Disposition, error) {
-	if n := len(dispositions); n == 0 || n > maxDispositions {
-		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, maxDispositions)
+	if n := len(dispositions); n == 0 || n > inspection.MaxDispositions {
+		return nil, fmt.Errorf("%w: words holds %d: give 1 to %d", inspection.ErrInvalid, n, inspection.MaxDispositions)
 	}
 	by, err := operatorOf(ctx, operator)
 	if err != nil {

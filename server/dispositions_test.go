@@ -45,7 +45,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"a time of the client's", path, strings.Replace(one, `"kind"`, `"at":"2026-01-01T00:00:00Z","kind"`, 1), nil, 400, "at"},
 		{"two results", path, strings.Replace(one, "{", `{"id":"`+nobody+`",`, 1), nil, 400, "is part of the path"},
 		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "words holds 0"},
-		{"too much said", path, `{"operator":"Li","words":[{}` + strings.Repeat(",{}", 1000) + `]}`, nil, 400, "words holds 1001"},
+		{"too much said", path, `{"operator":"Li","words":[{}` + strings.Repeat(",{}", 256) + `]}`, nil, 400, "words holds 257"},
 		{"another word under an id", path, strings.Replace(one, "judged_good", "known", 1), nil, 409, "exists"},
 	} {
 		if code, text := d.do(t, "POST", c.path, c.body, c.headers...); code != c.want || !strings.Contains(text, c.says) {

@@ -13,6 +13,9 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// maxBulkResults limits the results in one call of a bulk decision.
+const maxBulkResults = 1000
+
 // Queue is what people who share the review queue need beside Results. store.Store implements it, and documents the
 // errors. The handlers confine each call to the caller's lines.
 type Queue interface {
@@ -127,8 +130,8 @@ func (s *Server) handleBulk(r *http.Request, body *assayv1.BulkDecisionRequest) 
 
 // checkBulk validates the targets. Only an engineer with a reason may pass a part that nobody looked at.
 func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
-	if n := len(body.GetResults()); n == 0 || n > maxDispositions {
-		return fmt.Errorf("%w: results holds %d: give 1 to %d, and the rest in further calls with the same id", inspection.ErrInvalid, n, maxDispositions)
+	if n := len(body.GetResults()); n == 0 || n > maxBulkResults {
+		return fmt.Errorf("%w: results holds %d: give 1 to %d, and the rest in further calls with the same id", inspection.ErrInvalid, n, maxBulkResults)
 	}
 	unseen := 0
 	for _, t := range body.GetResults() {

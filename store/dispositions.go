@@ -21,6 +21,9 @@ const systemOperator = "assay"
 // A repeated disposition is ignored. Errors: ErrExists if a different disposition has the same id, ErrNotFound for an
 // unknown result, ErrInvalid for an invalid disposition or reference, and ErrStale from inspection.Disposition.Admit.
 func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error) {
+	if err := checkCallSize(len(dispositions), 1); err != nil {
+		return inspection.Result{}, err
+	}
 	var r *row
 	err := s.w.transact(ctx, func(t *tx) (err error) {
 		if r, err = t.find(id); err != nil {
@@ -50,6 +53,9 @@ func (s *Store) DisposePart(ctx context.Context, id inspection.ResultID, disposi
 	err := s.w.transact(ctx, func(t *tx) error {
 		p, err := t.partOf(id)
 		if err != nil {
+			return err
+		}
+		if err := checkCallSize(len(dispositions), p.Frames()); err != nil {
 			return err
 		}
 		from, args := p.frames()
@@ -135,6 +141,9 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 		}
 		if err := d.Admit(revision, before); err != nil {
 			return err // rolls the transaction back
+		}
+		if err := t.countDisposition(r, d); err != nil {
+			return err
 		}
 	}
 	if len(r.Dispositions) == known {

@@ -9,7 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Get returns a result with all its evidence, or an error that wraps inspection.ErrNotFound.
+// Get returns a result with all its evidence, or an error that wraps inspection.ErrNotFound. For a frame inside a
+// gap it returns the gap's judgement, with revision 0.
 func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
 	var r *row
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) (err error) {
@@ -76,7 +77,8 @@ func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (
 			return err
 		}
 		if len(rs) == 0 {
-			return inspection.ErrNotFound
+			found, err = lostFrame(ctx, q, id)
+			return err
 		}
 		found = rs[0]
 		return loadEvidence(ctx, q, rs, withHeatmapPNG)

@@ -135,7 +135,7 @@ func TestStats(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for v, want := range map[inspection.Verdict]int64{inspection.Fail: 2, inspection.Pass: 1, inspection.Undetermined: 5, inspection.Review: 0} {
+	for v, want := range map[inspection.Verdict]int64{inspection.Fail: 2, inspection.Pass: 1, inspection.Undetermined: 1, inspection.Review: 0} {
 		if st.Results[v] != want {
 			t.Errorf("%s: got %d results, want %d", v, st.Results[v], want)
 		}

@@ -284,6 +284,9 @@ func (t *tx) applyBatch(b batch, items []item) error {
 			return err
 		}
 	}
+	if err := t.readGaps(t, items); err != nil {
+		return err
+	}
 	if err := t.prefetchFollowers(items); err != nil {
 		return err
 	}

@@ -54,14 +54,21 @@ func (t *tx) prefetchFrames(items []item) {
 	ids := &listRead[inspection.ResultID]{query: knownFrames, scan: scanValue[inspection.ResultID]}
 	t.group.frames = make(map[inspection.ResultID]*listRead[inspection.ResultID], len(items))
 	add := func(id inspection.ResultID) { ids.keys, t.group.frames[id] = append(ids.keys, string(id)), ids }
+	_ = t.readGaps(t.prefetcher(ids), items)
+	sessions := map[inspection.FrameKey]bool{}
 	for i := range items {
 		if d := items[i].Drop; d != nil {
-			for offset := range d.Last - d.First + 1 {
-				key := d.Key
-				key.Seq = d.First + offset
-				add(key.ID())
+			add(d.KeyOf(d.Last).ID())
+			if d.First != d.Last && !sessions[d.KeyOf(0)] { // else the group may change the range first
+				_, _ = readRange(t.ctx, t.prefetcher(d), d)
 			}
-		} else if items[i].Frame != nil {
+			sessions[d.KeyOf(0)] = true
+			continue
+		}
+		session := items[i].Key
+		session.Seq = 0
+		sessions[session] = true
+		if items[i].Frame != nil {
 			add(items[i].id)
 		}
 	}

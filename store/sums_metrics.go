@@ -18,6 +18,7 @@ const (
 // writer's lock guards them.
 type lineMetrics struct {
 	parts, firstRuns, firstPass, called, decided *prometheus.CounterVec
+	statements                                   prometheus.Histogram
 
 	ofParts, ofDefects boundedCounters
 }
@@ -46,6 +47,11 @@ func newLineMetrics(reg prometheus.Registerer) *lineMetrics {
 	}
 	return &lineMetrics{
 		ofParts: boundedCounters{}, ofDefects: boundedCounters{},
+		statements: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{
+			Name:    "assay_store_transaction_statements",
+			Help:    "SQL statements of one write transaction. Frames wait while it runs.",
+			Buckets: prometheus.ExponentialBuckets(4, 4, 7),
+		}),
 		parts: vec(prometheus.CounterOpts{
 			Name: "assay_line_parts_total", Help: "Runs, by their verdict when they were complete or timed out.",
 		}, "verdict"),
@@ -75,6 +81,12 @@ func (m *lineMetrics) defectCounters(l labelSet) []prometheus.Counter {
 }
 
 // committed counts a transaction. m is nil while the store opens.
+func (m *lineMetrics) transacted(statements int) {
+	if m != nil {
+		m.statements.Observe(float64(statements))
+	}
+}
+
 func (m *lineMetrics) committed(s *sumTracker) {
 	if m == nil || s.backfill {
 		return

@@ -72,7 +72,8 @@ func commitDrawn(t *rapid.T, s Store, entries []inspection.Entry) map[inspection
 	return keys
 }
 
-// anyOrder: whatever is committed in whatever order, how often and in which groups, every key has exactly one result.
+// anyOrder: whatever is committed in whatever order, how often and in which groups, every key has exactly one result,
+// or is in a gap that has one.
 // The verdict of a key that only ever got frames and announcements does not depend on their order.
 func anyOrder(t *testing.T, s Store) {
 	round := 0
@@ -99,8 +100,15 @@ func anyOrder(t *testing.T, s Store) {
 					rt.Fatalf("frame %s has id %s, want %s", r.Frame.Key, r.ID, r.Frame.Key.ID())
 				}
 			}
-			if len(seen) != len(keys) {
-				rt.Fatalf("%d keys were committed and %d have a result", len(keys), len(seen))
+			for key := range seen {
+				if !keys[key] {
+					rt.Fatalf("frame %s has a result and was not committed", key)
+				}
+			}
+			for key := range keys {
+				if !seen[key] {
+					checkInGap(rt, s, key)
+				}
 			}
 			return got
 		}
@@ -110,6 +118,20 @@ func anyOrder(t *testing.T, s Store) {
 			}
 		}
 	})
+}
+
+// checkInGap checks that a frame without a result is known as lost, and that the next result is that of a lost frame.
+func checkInGap(t *rapid.T, s Store, key inspection.FrameKey) {
+	for ; ; key.Seq++ {
+		r, err := s.Lookup(t.Context(), key)
+		isGap := func(j inspection.Judgement) bool { return j.Reason == inspection.ReasonSourceGap }
+		if err == nil || !slices.ContainsFunc(r.Judgements, isGap) {
+			t.Fatalf("frame %s: got %+v, %v; want a gap", key, r.Judgements, err)
+		}
+		if r.Revision != 0 {
+			return
+		}
+	}
 }
 
 // opened checks that a list of what is open under a query holds what inspection.NeedsReview says, and counts it.

@@ -246,7 +246,7 @@ func drop(t *testing.T, s Store) {
 	commit(t, s, d)
 	got := all(t, s, inspection.Query{})
 	slices.SortFunc(got, func(a, b inspection.Result) int { return int(a.Frame.Key.Seq) - int(b.Frame.Key.Seq) })
-	if want := []uint64{2, 3, 4, 5}; !slices.Equal(seqs(got), want) {
+	if want := []uint64{2, 3, 5}; !slices.Equal(seqs(got), want) {
 		t.Fatalf("got results %v, want %v", seqs(got), want)
 	}
 	for _, r := range got {

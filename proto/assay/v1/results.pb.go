@@ -856,7 +856,7 @@ type DisposeRequest struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The author. Required without a credential; with one, its name or empty (PERMISSION_DENIED otherwise).
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
-	// 1 to 1000 dispositions, oldest first.
+	// 1 to 256 dispositions, oldest first.
 	Words         []*Word `protobuf:"bytes,3,rep,name=words,proto3" json:"words,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

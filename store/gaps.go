@@ -1,0 +1,212 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// A gap is a range of frames that a camera lost. It is one row of the table gaps, however long it is. One SOURCE_GAP
+// result, that of the last frame, stands for all of them in lists, parts and the review queue. Any other frame gets
+// its result only when something arrives for it.
+
+// maxGapResults bounds the results that one Drop writes. It needs more than one only where its range holds frames that
+// arrived or were announced.
+const maxGapResults = 16
+
+// gapHolds is the condition that a row of gaps holds a result id. A session's ids share a prefix and sort by seq.
+func gapHolds(id string) string {
+	return fmt.Sprintf("last_id >= %[1]s AND last_id < substr(%[1]s, 1, %[2]d) || 'g' AND first_id <= %[1]s", id, idPrefix)
+}
+
+// selectGap selects the gap that holds a result id. Of overlapping gaps it takes the one that begins first.
+func selectGap(id string) string {
+	return "SELECT entry FROM gaps WHERE " + gapHolds(id) + " ORDER BY first_id LIMIT 1"
+}
+
+// The gaps of a JSON list of result ids, in both dialects. Every commit of frames runs one of them.
+var (
+	gapsOfFrames       = "SELECT DISTINCT (" + selectGap("l.value") + ") FROM json_each(?1) l"
+	sharedGapsOfFrames = "SELECT DISTINCT (" + selectGap("l.value") + ") FROM json_array_elements_text(?1::text::json) l"
+)
+
+// scanGap returns nil for NULL.
+func scanGap(rows *sql.Rows) (gap *inspection.Entry, err error) {
+	err = rows.Scan(jsonColumn{&gap})
+	return gap, err
+}
+
+// readGaps reads the recorded gaps that hold frames of the items. Call it before they are applied.
+func (t *tx) readGaps(q querier, items []item) error {
+	ids := make([]inspection.ResultID, len(items))
+	for i := range items {
+		ids[i] = items[i].id
+	}
+	list, _ := json.Marshal(ids) // strings never fail
+	query := gapsOfFrames
+	if t.w.shared {
+		query = sharedGapsOfFrames
+	}
+	gaps, err := readAll(t.ctx, q, scanGap, query, string(list))
+	if err != nil {
+		return fmt.Errorf("read gaps: %w", err)
+	}
+	t.gaps = slices.DeleteFunc(gaps, func(gap *inspection.Entry) bool { return gap == nil })
+	return nil
+}
+
+// applyGap gives a frame that was reported as lost its SOURCE_GAP result, before an item adds to that result. A frame
+// that arrives after all splits the gap, so the frame before it gets a result too, to stand for the earlier ones.
+func (t *tx) applyGap(it *item, now time.Time) error {
+	var gap *inspection.Entry
+	for _, g := range t.gaps {
+		if g.Drop.Holds(it.Key) && (gap == nil || g.Drop.First < gap.Drop.First) {
+			gap = g
+		}
+	}
+	if gap == nil {
+		return nil
+	}
+	if it.Frame != nil && it.Key.Seq > gap.Drop.First {
+		if err := t.markLost(gap, it.Key.Seq-1, now); err != nil {
+			return err
+		}
+	}
+	return t.markLost(gap, it.Key.Seq, now)
+}
+
+// drop records a gap.
+func (t *tx) drop(it *item, now time.Time) error {
+	d := it.Drop
+	if d.First == d.Last {
+		return t.markLost(it.Entry, d.First, now)
+	}
+	gap := *it.Entry // with its times fixed, so that results that are written later join the same run
+	gap.At = t.w.timeline.Load().placeEntry(it.Entry)
+	gap.Received = time.UnixMicro(receivedAt(it.Received, now))
+	entry, err := json.Marshal(gap)
+	if err != nil {
+		return fmt.Errorf("%w: the gap cannot be kept: %w", inspection.ErrInvalid, err)
+	}
+	known, err := readRange(t.ctx, t, d)
+	if err != nil {
+		return fmt.Errorf("read the frames of a gap: %w", err)
+	}
+	if t.w.shared {
+		pipeline{t.w.conn}.invalidate(d)
+	}
+	k := d.Key
+	if _, err := t.exec(insertGap, k.Line, k.Station, k.Camera, k.Session, int64(d.First), int64(d.Last),
+		d.Reason, d.Simulated, micros(d.At), now.UnixMicro(),
+		d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID(), string(entry)); err != nil {
+		return fmt.Errorf("write gap: %w", err)
+	}
+	t.gaps = append(t.gaps, &gap)
+	for _, seq := range framesToMark(d, known) {
+		if err := t.markLost(&gap, seq, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var insertGap = insertInto("gaps", "line, station, camera, session, first, last, reason, simulated, at, recorded",
+	"first_id, last_id, entry") + " ON CONFLICT DO NOTHING"
+
+// knownFrame is a frame in the range of a gap that has a result.
+type knownFrame struct {
+	seq  uint64
+	stub bool
+}
+
+// readRange returns the frames in the range of a gap that have a result, the last first.
+func readRange(ctx context.Context, q querier, d *inspection.Drop) ([]knownFrame, error) {
+	scan := func(rows *sql.Rows) (f knownFrame, err error) {
+		var seq int64
+		err = rows.Scan(&seq, &f.stub)
+		f.seq = uint64(seq)
+		return f, err
+	}
+	return readAll(ctx, q, scan, "SELECT seq, stub FROM results WHERE id BETWEEN ?1 AND ?2 ORDER BY id DESC",
+		d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
+}
+
+// framesToMark returns the last frame of each stretch of frames that have not arrived, and then the other stubs.
+func framesToMark(d *inspection.Drop, known []knownFrame) []uint64 {
+	var ends, stubs []uint64
+	end := d.Last
+	for _, f := range known {
+		switch {
+		case !f.stub:
+			if f.seq < end {
+				ends = append(ends, end)
+			}
+			end = f.seq - 1
+		case f.seq < end:
+			stubs = append(stubs, f.seq)
+		}
+	}
+	if end >= d.First {
+		ends = append(ends, end)
+	}
+	seqs := slices.Concat(ends, stubs)
+	return seqs[:min(len(seqs), maxGapResults)]
+}
+
+// gapJudgement is the judgement of each frame of a gap.
+func gapJudgement(d *inspection.Drop) inspection.Judgement {
+	detail := d.Reason + ": " + d.Detail
+	if d.Detail == "" || d.Reason == "" {
+		detail = d.Reason + d.Detail
+	}
+	if d.First != d.Last {
+		detail += fmt.Sprintf(" (%d frames are lost: %d to %d)", d.Last-d.First+1, d.First, d.Last)
+	}
+	return inspection.Judgement{
+		Verdict: inspection.Undetermined, Source: inspection.SourceRule, Reason: inspection.ReasonSourceGap,
+		Detail: detail, At: d.At,
+	}
+}
+
+// markLost gives one frame of a gap its SOURCE_GAP judgement, unless the frame has arrived. It is idempotent.
+func (t *tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
+	d := gap.Drop
+	key := d.KeyOf(seq)
+	it := &item{Entry: &inspection.Entry{Key: key, At: gap.At, Received: gap.Received}, id: key.ID()}
+	if d.Part != nil {
+		it.Part = *d.Part
+	}
+	judgement, err := encodeJudgement(gapJudgement(d))
+	if err != nil {
+		return err
+	}
+	return t.dropOne(it, judgement, d, now)
+}
+
+// lostFrame returns what a gap says of a frame that has no result of its own, or ErrNotFound.
+func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*row, error) {
+	gaps, err := readAll(ctx, q, scanGap, selectGap("?1"), id)
+	if err != nil {
+		return nil, err
+	}
+	seq, err := strconv.ParseUint(string(id[min(len(id), idPrefix):]), 16, 64)
+	if err != nil || len(gaps) == 0 {
+		return nil, inspection.ErrNotFound
+	}
+	d := gaps[0].Drop
+	judgements := []inspection.Judgement{gapJudgement(d)}
+	return &row{stub: true, Result: inspection.Result{
+		ID:         id,
+		Frame:      inspection.Frame{Key: d.KeyOf(seq), Simulated: d.Simulated, Serial: d.Serial, RunID: d.RunID, Recipe: d.Recipe},
+		Image:      inspection.ImageInfo{State: inspection.ImageShed},
+		Judgements: judgements,
+		Effective:  inspection.Effective(judgements, nil, nil),
+		Received:   gaps[0].Received.UTC(),
+	}}, nil
+}

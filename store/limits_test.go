@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store/postgres"
+)
+
+func TestFramesGoAheadOfWaitingCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openOn(t, postgres.Config{})
+		frame := newParts(1, 1)
+		<-s.w.lock
+		var all sync.WaitGroup
+		ahead := 0 // guarded by the writer's lock
+		for range 100 {
+			all.Go(func() {
+				err := s.w.transact(context.Background(), func(t *tx) error {
+					_, err := t.find(frame[0].Key.ID())
+					if errors.Is(err, inspection.ErrNotFound) {
+						ahead++
+						return nil
+					}
+					return err
+				})
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		synctest.Wait()
+		all.Go(func() {
+			if err := s.Commit(t.Context(), frame); err != nil {
+				t.Error(err)
+			}
+		})
+		synctest.Wait()
+		s.w.lock <- struct{}{}
+		all.Wait()
+		if ahead != 1 {
+			t.Errorf("the frame waited for %d of 100 calls, want 1", ahead)
+		}
+	})
+}
+
+func TestSerialIsNotBoundToEndlessPart(t *testing.T) {
+	s := openOn(t, postgres.Config{})
+	frames := newParts(1, maxBoundFrames+1)
+	for _, e := range frames {
+		e.Frame.Serial = ""
+		e.Frame.RunID = "roll"
+	}
+	succeed(t, s.Commit(t.Context(), frames))
+	if _, err := s.SetSerial(t.Context(), frames[0].Key.ID(), "SN1"); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("got %v, want ErrRefused", err)
+	}
+}
