@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -74,11 +75,15 @@ const (
 
 // withoutUpgrades keeps a unit of a panel that failed upstream good only if upstream calls that unit good too.
 func withoutUpgrades(board Message, units []inspection.UnitResult) []inspection.UnitResult {
+	good := map[int]bool{}
+	for _, sb := range subBoards(board) {
+		pos := sb.Int("Pos")
+		soFar, listed := good[pos]
+		good[pos] = sb.Int("St") == stGood && (soFar || !listed)
+	}
 	units = slices.Clone(units)
 	for i, u := range units {
-		units[i].Good = u.Good && slices.ContainsFunc(board.Child("SubBoards").Children, func(sb Message) bool {
-			return sb.Int("Pos") == Position(u.Unit) && sb.Int("St") == stGood
-		})
+		units[i].Good = u.Good && good[Position(u.Unit)]
 	}
 	return units
 }
@@ -94,7 +99,7 @@ func Position(unit string) int {
 
 // Offer returns upstream's BoardAvailable with FailedBoard and SubBoards set by a decided ruling. All else is kept.
 func (r Rules) Offer(board Message, ruling Ruling) Message {
-	subs := slices.Clone(board.Child("SubBoards").Children)
+	subs := subBoards(board)
 	states := map[int]int{}
 	for _, u := range ruling.Units {
 		pos := Position(u.Unit)
@@ -102,14 +107,14 @@ func (r Rules) Offer(board Message, ruling Ruling) Message {
 			continue
 		}
 		states[pos] = max(states[pos], r.state(u))
-		if !slices.ContainsFunc(subs, func(sb Message) bool { return sb.Name == "SB" && sb.Int("Pos") == pos }) {
+		if !slices.ContainsFunc(subs, func(sb Message) bool { return sb.Int("Pos") == pos }) {
 			subs = append(subs, New("SB", "Pos", strconv.Itoa(pos)))
 		}
 	}
 	for i, sb := range subs {
 		state, named := states[sb.Int("Pos")]
 		switch {
-		case sb.Name != "SB" || sb.Int("St") > stGood: // what upstream has sorted out stays so
+		case !isSubBoard(sb) || sb.Int("St") > stGood: // what upstream has sorted out stays so
 		case named:
 			subs[i] = sb.With("St", strconv.Itoa(state))
 		case ruling.Quality != Good: // the defect may be on any of them
@@ -135,10 +140,33 @@ func (r Rules) state(u inspection.UnitResult) int {
 	return stFailed
 }
 
+// isSubBoardList ignores a namespace prefix and case, as a lenient next machine may.
+func isSubBoardList(m Message) bool {
+	return strings.EqualFold(m.Name[strings.LastIndex(m.Name, ":")+1:], "SubBoards")
+}
+
+// isSubBoard reports whether a child of SubBoards stands for a board. Its name does not matter: the standard calls it
+// SB, but the next machine may read Pos and St of any child.
+func isSubBoard(m Message) bool { return m.Name == "SB" || m.index("Pos") >= 0 || m.index("St") >= 0 }
+
+// subBoards returns a copy of the children of all SubBoards elements.
+func subBoards(m Message) (subs []Message) {
+	for _, list := range m.Children {
+		if isSubBoardList(list) {
+			subs = append(subs, list.Children...)
+		}
+	}
+	return subs
+}
+
+// withSubBoards replaces all SubBoards elements by one, which keeps the name and attributes of the first.
 func withSubBoards(m Message, subs []Message) Message {
-	list := m.Child("SubBoards")
-	list.Name, list.Children = "SubBoards", subs
-	m.Children = slices.DeleteFunc(slices.Clone(m.Children), func(c Message) bool { return c.Name == list.Name })
+	list := New("SubBoards")
+	if i := slices.IndexFunc(m.Children, isSubBoardList); i >= 0 {
+		list = m.Children[i]
+	}
+	list.Children = subs
+	m.Children = slices.DeleteFunc(slices.Clone(m.Children), isSubBoardList)
 	if len(subs) > 0 {
 		m.Children = slices.Insert(m.Children, 0, list)
 	}
@@ -151,7 +179,7 @@ func Uninspected(m Message) Message {
 	if m.Quality() == Good {
 		m = m.WithQuality(Unknown)
 	}
-	subs := slices.Clone(m.Child("SubBoards").Children)
+	subs := subBoards(m)
 	for i, sb := range subs {
 		if sb.Int("St") == stGood {
 			subs[i] = sb.With("St", strconv.Itoa(stUnknown))

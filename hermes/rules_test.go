@@ -100,3 +100,47 @@ func TestSubBoards(t *testing.T) {
 		}
 	}
 }
+
+func TestSubBoardsOfAnyNameFollowTheVerdict(t *testing.T) {
+	const good = `Pos="1" St="1"/>`
+	for _, lists := range []string{
+		`<SubBoards><SubBoard ` + good + `</SubBoards>`,
+		`<SubBoards><h:SB ` + good + `</SubBoards>`,
+		`<SubBoards><sb St=" 1"/></SubBoards>`,
+		`<h:SubBoards><h:SB ` + good + `</h:SubBoards>`,
+		`<SubBoards/><SubBoards><SB ` + good + `</SubBoards>`,
+		`<SubBoards><SB ` + good + `<Board ` + good + `</SubBoards>`,
+	} {
+		panel, err := Parse([]byte(`<Hermes><BoardAvailable FailedBoard="1">` + lists + `</BoardAvailable></Hermes>`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		boards := strings.Count(lists, "St=")
+		failed := Rules{}.Offer(panel, Ruling{Quality: Failed})
+		if strings.Count(failed.String(), `St="2"`) != boards {
+			t.Errorf("%s: a failed panel is offered as %s", lists, failed)
+		}
+		if forecast := Uninspected(panel); strings.Count(forecast.String(), `St="0"`) != boards {
+			t.Errorf("%s: the forecast is %s", lists, forecast)
+		}
+		if !strings.Contains(lists, "Pos") {
+			continue
+		}
+		for st, unit := range map[string]inspection.UnitResult{"1": {Unit: "1", Good: true}, "2": {Unit: "1"}} {
+			offer := Rules{}.Offer(panel, Ruling{Quality: Failed, Units: []inspection.UnitResult{unit}}).String()
+			if strings.Count(offer, `St="`+st) != boards || strings.Count(offer, "St=") != boards {
+				t.Errorf("%s: got %s, want %d boards with St %s", lists, offer, boards, st)
+			}
+		}
+	}
+}
+
+func TestAPositionThatUpstreamListsAsGoodAndFailedIsFailed(t *testing.T) {
+	subs := []Message{New("SB", "Pos", "1", "St", "2"), New("SubBoard", "Pos", "1", "St", "1"), New("Vendor")}
+	panel := withSubBoards(board("a").WithQuality(Failed), subs)
+	node := Ruling{Quality: Good, Units: []inspection.UnitResult{{Unit: "1", Good: true}}}
+	offer := Rules{}.Offer(panel, Rules{}.Decide(panel, node, 0)).String()
+	if strings.Contains(offer, `St="1"`) || !strings.Contains(offer, "<Vendor/>") {
+		t.Errorf("got %s, want no good board, and the vendor's element unchanged", offer)
+	}
+}
