@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -24,6 +25,9 @@ var (
 		`(MI|OF)([AB][-+]?[0.]+)*|SF([AB]0*1(\.0*)?)*)$`)
 	apertureDefinition = regexp.MustCompile(`^%ADD0*(\d+)([^,]+),?(.*)$`)
 	apertureSelection  = regexp.MustCompile(`^(?:G54)?D0*([1-9]\d+)$`)
+	// endOfFile matches M02 and the deprecated M00, which P-CAD and others join to a last operation.
+	endOfFile = regexp.MustCompile(`^((?:[GXYIJD][-+]?[\d.]+)*)M0?[02]$`)
+	drawing   = regexp.MustCompile(`^(?:[GXYIJ][-+]?[\d.]+)*D0?[13]$`)
 )
 
 func readFile(path string) (*file, error) {
@@ -39,12 +43,15 @@ func readFile(path string) (*file, error) {
 }
 
 func parse(text string) (*file, error) {
-	f := &file{commands: split(text)}
-	macros, apertures, hasFormat := map[string]string{}, map[string]bool{}, false
+	commands, err := untilEnd(split(text))
+	if err != nil {
+		return nil, err
+	}
+	f := &file{commands: commands}
+	macros := map[string]string{}
+	apertures := map[string]bool{}
 	for _, c := range f.commands {
 		switch code := c[:min(3, len(c))]; code {
-		case "%FS":
-			hasFormat = true
 		case "%TF", "G04": // without X2, attributes are written as comments
 			f.negative = f.negative || c == "%TF.FilePolarity,Negative" || c == "G04#@!TF.FilePolarity,Negative"
 		case "%AM":
@@ -59,20 +66,35 @@ func parse(text string) (*file, error) {
 				return nil, fmt.Errorf("aperture D%s, macro %s: %w", m[1], m[2], err)
 			}
 			apertures[m[1]] = true
-		case "M02":
-			if hasFormat {
-				return f, nil
-			}
 		default:
 			if err := checkCommand(code, c, apertures); err != nil {
 				return nil, err
 			}
 		}
 	}
+	return f, nil
+}
+
+// untilEnd returns the commands of a whole file, with one M02 as the last in whichever way the file ends.
+func untilEnd(all []string) (commands []string, _ error) {
+	hasFormat := false
+	for i, c := range all {
+		hasFormat = hasFormat || strings.HasPrefix(c, "%FS")
+		end := endOfFile.FindStringSubmatch(c)
+		switch {
+		case end == nil || strings.HasPrefix(c, "G04"):
+			commands = append(commands, c)
+		case !hasFormat: // nothing has begun that could end
+		case slices.ContainsFunc(all[i+1:], drawing.MatchString):
+			return nil, fmt.Errorf("it goes on drawing after its end (%s): export one layer per file", c)
+		default:
+			return append(commands, end[1], "M02"), nil
+		}
+	}
 	if !hasFormat {
 		return nil, errors.New("no %FS command, so this is no Gerber file: export the layer as Gerber X2 or RS-274X")
 	}
-	return nil, errors.New("no M02 at the end, so the file is cut short: copy or export it again")
+	return nil, errors.New("no M02 or M00 at the end, so the file is cut short: copy or export it again")
 }
 
 func checkCommand(code, command string, apertures map[string]bool) error {

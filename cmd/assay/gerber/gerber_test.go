@@ -1,10 +1,12 @@
 package gerber
 
 import (
+	"fmt"
 	"image"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -96,6 +98,92 @@ func TestRenderPlacesCopperToThePixel(t *testing.T) {
 			p := image.Pt(i%got.Stride, i/got.Stride)
 			if copper := p.In(c.pad) == (c.attribute == ""); copper && v > 32 || !copper && v < 223 {
 				t.Fatalf("%s: pixel %v is %d, want copper: %v", name, p, v, copper)
+			}
+		}
+	}
+}
+
+func TestEveryWayToEndAFile(t *testing.T) {
+	body := strings.TrimSuffix(source("X0Y0D03*"), "M02*\n")
+	for end, want := range map[string]string{
+		"M02*":             "M02*",
+		"M00*":             "M02*",
+		"M2*":              "M02*",
+		"M00*M02*\x1a":     "M02*",
+		"D02M02*":          "D02*M02*",
+		"X0Y0D02*M00*":     "X0Y0D02*M02*",
+		"X5Y5D03M02*":      "X5Y5D03*M02*",
+		"G04 M02*":         "cut short",
+		"M01*":             "cut short",
+		"M00*X5Y5D03*M02*": "after its end",
+	} {
+		f, err := parse(body + end)
+		if err != nil {
+			if !strings.Contains(err.Error(), want) || strings.HasSuffix(want, "*") {
+				t.Errorf("%q: got %v, want %s", end, err, want)
+			}
+		} else if got := strings.ReplaceAll(string(f.geometry()), "\n", ""); !strings.HasSuffix(got, "X0Y0D03*"+want) {
+			t.Errorf("%q: gerbv gets %s, want %s at its end", end, got, want)
+		}
+	}
+}
+
+// strokes returns parallel strokes around the square from 2 to 4 mm. Width and pitch are hundredths of a mm.
+func strokes(width, pitch, slant int) string {
+	text := fmt.Sprintf("%%ADD12C,%.2f*%% D12* ", float64(width)/100)
+	for y := -400; y < 1000; y += pitch {
+		text += fmt.Sprintf("X100Y%dD02* X500Y%dD01* ", y, y+slant)
+	}
+	return text
+}
+
+func TestStrokesThatTouchLeaveNoSlit(t *testing.T) {
+	outline := write(t, "X0Y0D02* X600D01* Y600D01* X0D01* Y0D01*")
+	const cleared = "%ADD11R,9X9*% D11* X300Y300D03* %LPC*% "
+	for name, c := range map[string]struct {
+		layer             string
+		darkest, lightest byte
+	}{
+		"horizontal":       {strokes(13, 13, 0), 0, 0},
+		"thin":             {strokes(3, 3, 0), 0, 0},
+		"slanted":          {strokes(20, 25, 300), 0, 0},
+		"clear polarity":   {cleared + strokes(13, 13, 0), 255, 255},
+		"gaps of 0.1 mm":   {strokes(20, 30, 0), 0, 255},
+		"copper of 0.1 mm": {strokes(10, 30, 0), 0, 255},
+	} {
+		for _, scale := range []int{20, 48} {
+			got, _, err := Render(t.Context(), Options{Layer: write(t, c.layer), Outline: outline, Scale: float64(scale)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var square []byte
+			for y := 2 * scale; y < 4*scale; y++ {
+				square = append(square, got.Pix[got.PixOffset(2*scale, y):][:2*scale]...)
+			}
+			if darkest, lightest := slices.Min(square), slices.Max(square); darkest != c.darkest || lightest != c.lightest {
+				t.Errorf("%s at %d px/mm: grey %d to %d, want %d to %d",
+					name, scale, darkest, lightest, c.darkest, c.lightest)
+			}
+		}
+	}
+}
+
+func TestTilesJoinWithoutASeam(t *testing.T) {
+	for name, c := range map[string]struct {
+		edge, pad string
+		want      image.Rectangle
+	}{ // a tile ends at 2048 px
+		"wide": {"X0Y0D02* X5000Y400D01*", "X4300Y200D03*", image.Rect(2016, 48, 2112, 144)},
+		"tall": {"X0Y0D02* X400Y5000D01*", "X200Y700D03*", image.Rect(48, 2016, 144, 2112)},
+	} {
+		layer := write(t, "%ADD11R,2X2*% D11* "+c.pad)
+		got, _, err := Render(t.Context(), Options{Layer: layer, Outline: write(t, c.edge), Scale: 48})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, v := range got.Pix {
+			if p := image.Pt(i%got.Stride, i/got.Stride); p.In(c.want) && v != 0 || !p.In(c.want) && v != 255 {
+				t.Fatalf("%s: pixel %v is %d, want copper in %v", name, p, v, c.want)
 			}
 		}
 	}
