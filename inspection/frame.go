@@ -50,6 +50,22 @@ const (
 	BayerBG8 PixelFormat = 0x0108000B
 )
 
+// PixelFormatsByName returns the supported formats by the names that cameras give them: those of PFNC, and the older
+// ones of GigE Vision 1. A test holds the Python client to this list.
+func PixelFormatsByName() map[string]PixelFormat {
+	return map[string]PixelFormat{
+		"Mono8":      Mono8,
+		"RGB8":       RGB8,
+		"RGB8Packed": RGB8,
+		"BGR8":       BGR8,
+		"BGR8Packed": BGR8,
+		"BayerRG8":   BayerRG8,
+		"BayerGR8":   BayerGR8,
+		"BayerGB8":   BayerGB8,
+		"BayerBG8":   BayerBG8,
+	}
+}
+
 // BytesPerPixel returns the size of one raw pixel, or 0 for an unsupported format.
 func (p PixelFormat) BytesPerPixel() int {
 	switch p {

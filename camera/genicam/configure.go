@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // setup writes a Config to a camera. After the first error its methods do nothing.
@@ -136,16 +137,22 @@ func (s *setup) pixelFormat() string {
 			format = f.Value
 		}
 	}
+	offered := s.entries("PixelFormat")
+	known := inspection.PixelFormatsByName()
 	if format == "" {
 		format = "Mono8"
-		offered := s.entries("PixelFormat")
 		colour := slices.IndexFunc(offered, func(name string) bool {
-			return slices.Contains(strings.Fields("BayerRG8 BayerGR8 BayerGB8 BayerBG8 RGB8 RGB8Packed BGR8 BGR8Packed"), name)
+			return known[name] != 0 && known[name] != inspection.Mono8
 		})
 		if colour >= 0 && slices.Contains(offered, format) {
 			s.note("this colour camera sends Mono8: to inspect colour, set a pixel format such as " + offered[colour])
 		} else if colour >= 0 {
 			format = offered[colour]
+		}
+	}
+	for _, name := range offered { // the camera may have another name for the format, such as RGB8Packed for RGB8
+		if known[name] != 0 && known[name] == known[format] && !slices.Contains(offered, format) {
+			format = name
 		}
 	}
 	s.set("PixelFormat", format)

@@ -96,6 +96,14 @@ func TestFormatAndOffsetReachTheImage(t *testing.T) {
 	says(t, image(t, open(t, cam, genicam.Config{PixelFormat: "Mono12p", Levels: "256:511"})).Frame.Image.Data.Bytes(), "[35 84]")
 }
 
+func TestAFormatIsFoundByEitherOfItsNames(t *testing.T) {
+	cam := gvtest.Start(t, gvtest.Config{Colour: true})
+	open(t, cam, genicam.Config{PixelFormat: "RGB8Packed"})
+	if got := cam.Get("PixelFormat"); got != uint32(inspection.RGB8) {
+		t.Errorf("got %#x, want RGB8", got)
+	}
+}
+
 func TestCameraInUseIsNamedAndCanBeRead(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{})
 	src := open(t, cam, genicam.Config{Trigger: "Line1", Features: set("ExposureTime=800")})

@@ -11,10 +11,13 @@ if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
 # The raw pixels that a node takes: PFNC codes, and the bytes of one pixel.
+# A test holds this to inspection.PixelFormatsByName, which the camera agent uses.
 PIXELS = {
     "Mono8": (0x01080001, 1),
     "RGB8": (0x02180014, 3),
+    "RGB8Packed": (0x02180014, 3),
     "BGR8": (0x02180015, 3),
+    "BGR8Packed": (0x02180015, 3),
     "BayerGR8": (0x01080008, 1),
     "BayerRG8": (0x01080009, 1),
     "BayerGB8": (0x0108000A, 1),
