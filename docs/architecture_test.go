@@ -186,7 +186,7 @@ var importRules = []importRule{
 	{
 		path:     "camera/rtsp",
 		internal: []string{"inspection", "camera", "camera/video"},
-		external: []string{"github.com/bluenviron/gortsplib/v5", "github.com/pion/rtp"},
+		external: []string{"github.com/bluenviron/gortsplib/v5", "github.com/pion/rtp", "github.com/icholy/digest"},
 	},
 	{
 		// All C code of the camera side, in a process of its own (ADR 0043). imaging checks images as a node does.

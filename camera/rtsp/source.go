@@ -60,7 +60,8 @@ func (s *Source) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	client := s.newClient(target, trust)
+	login := &digestLogin{user: target.User}
+	client := s.newClient(target, trust, login)
 	if err := client.Start(); err != nil {
 		return err
 	}
@@ -81,11 +82,12 @@ func (s *Source) session(ctx context.Context) error {
 	}
 	defer r.payload.close()
 	defer client.Close() // no packet may reach a closed payload
-	if _, err := client.Setup(offer.BaseURL, media, 0, 0); err != nil {
+	setup := func() (*base.Response, error) { return client.Setup(offer.BaseURL, media, 0, 0) }
+	if err := login.retryIfStale(setup); err != nil {
 		return s.explain(err)
 	}
 	client.OnPacketRTP(media, codec, func(p *rtp.Packet) { r.packet(p, time.Now()) })
-	if _, err := client.Play(nil); err != nil {
+	if err := login.retryIfStale(func() (*base.Response, error) { return client.Play(nil) }); err != nil {
 		return s.explain(err)
 	}
 	s.refused = 0
@@ -96,11 +98,12 @@ func (s *Source) session(ctx context.Context) error {
 	return group.Wait()
 }
 
-func (s *Source) newClient(target *base.URL, trust *tls.Config) *gortsplib.Client {
+func (s *Source) newClient(target *base.URL, trust *tls.Config, login *digestLogin) *gortsplib.Client {
 	protocol := gortsplib.ProtocolTCP
 	if s.config.Transport == "udp" {
 		protocol = gortsplib.ProtocolUDP
 	}
+	var request *base.Request // the last one; both callbacks run in the client's goroutine
 	return &gortsplib.Client{
 		Scheme: target.Scheme, Host: target.Host, Protocol: &protocol, TLSConfig: trust, UserAgent: "assay",
 		ReadTimeout: s.config.patience(), InitialUDPReadTimeout: s.config.patience(),
@@ -108,6 +111,16 @@ func (s *Source) newClient(target *base.URL, trust *tls.Config) *gortsplib.Clien
 		ListenPacket: listenUDP,
 		// The defaults log. Both events leave a hole in the sequence numbers, which the assembler finds in its place.
 		OnPacketsLost: func(uint64) {}, OnDecodeError: func(error) {},
+		OnRequest: func(r *base.Request) {
+			request = r
+			login.authorize(r)
+		},
+		OnResponse: func(r *base.Response) {
+			login.observe(r)
+			if request != nil && request.Method == base.Describe && r.StatusCode == base.StatusOK {
+				repairDescription(r, request.URL)
+			}
+		},
 	}
 }
 

@@ -1,0 +1,97 @@
+package rtsp
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/bluenviron/gortsplib/v5/pkg/base"
+	"github.com/icholy/digest"
+)
+
+// digestLogin answers the digest challenges (RFC 7616) of one connection. gortsplib 5.6 repeats a request after the
+// first challenge, but it ignores qop, opaque and later nonces. So its Authorization header is replaced.
+type digestLogin struct {
+	user *url.Userinfo // nil: no login
+
+	mu        sync.Mutex
+	challenge *digest.Challenge // the latest
+	count     int               // of requests that used its nonce
+	stale     bool              // the last response refused only the nonce
+}
+
+// observe takes the challenge of a response, if it has one.
+func (l *digestLogin) observe(response *base.Response) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stale = false
+	if response.StatusCode != base.StatusUnauthorized {
+		return
+	}
+	challenge := strongestChallenge(response.Header["WWW-Authenticate"])
+	if challenge == nil { // gortsplib answers Basic, and reports what it cannot read
+		return
+	}
+	if l.challenge == nil || l.challenge.Nonce != challenge.Nonce {
+		l.count = 0
+	}
+	l.challenge = challenge
+	l.stale = challenge.Stale
+	// gortsplib gives up at an algorithm that it does not know. Its answer to this challenge is never sent.
+	response.Header["WWW-Authenticate"] = base.HeaderValue{`Digest realm="unused", nonce="unused"`}
+}
+
+// strongestChallenge prefers SHA-2 to MD5. It returns nil if no digest challenge can be answered.
+func strongestChallenge(headers []string) *digest.Challenge {
+	var best *digest.Challenge
+	for _, header := range headers {
+		challenge, err := digest.ParseChallenge(header)
+		if err != nil {
+			continue
+		}
+		for i, qop := range challenge.QOP {
+			challenge.QOP[i] = strings.TrimSpace(qop)
+		}
+		challenge.QOP = slices.DeleteFunc(challenge.QOP, func(qop string) bool { return qop == "" })
+		isSHA2 := strings.HasPrefix(strings.ToUpper(challenge.Algorithm), "SHA")
+		if digest.CanDigest(challenge) && (best == nil || isSHA2) {
+			best = challenge
+		}
+	}
+	return best
+}
+
+// authorize answers the latest challenge in a request.
+func (l *digestLogin) authorize(request *base.Request) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.challenge == nil || l.user == nil {
+		return
+	}
+	l.count++
+	password, _ := l.user.Password()
+	credentials, err := digest.Digest(l.challenge, digest.Options{
+		Method:   string(request.Method),
+		URI:      request.URL.CloneWithoutCredentials().String(),
+		Count:    l.count,
+		Username: l.user.Username(),
+		Password: password,
+	})
+	if err == nil { // always after CanDigest; otherwise the camera refuses the login
+		request.Header["Authorization"] = base.HeaderValue{credentials.String()}
+	}
+}
+
+// retryIfStale sends a request again if the camera says that the password was right and the nonce too old. No other
+// refusal is retried, because cameras lock an account after a few.
+func (l *digestLogin) retryIfStale(send func() (*base.Response, error)) error {
+	_, err := send()
+	l.mu.Lock()
+	stale := l.stale
+	l.mu.Unlock()
+	if err != nil && stale {
+		_, err = send()
+	}
+	return err
+}
