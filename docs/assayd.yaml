@@ -28,7 +28,7 @@ listen:
   # host:port for cameras, MES and the command line. Port 0: any free one.
   grpc: "127.0.0.1:7070"
   # Path of an additional Unix socket for gRPC, the fastest transport for cameras on the same host (address
-  # unix:///path). Empty: none.
+  # unix:///path). A caller without a key has the role camera there. Empty: none.
   socket: ""
   # host:port for the review page, the REST API, /healthz, /readyz and /metrics. Port 0: any free one.
   http: "127.0.0.1:7071"
@@ -72,11 +72,18 @@ limits:
   frame_pixels: 134217728
   # Frames that one stream may have in flight.
   stream_credits: 8
-  # Maximum image bytes in flight over all streams; beyond it the node applies back-pressure. Only complete
-  # frames count: each stream may buffer up to frame_bytes more.
+  # Maximum image bytes in flight over all streams; beyond it the node applies back-pressure to the credentials
+  # that hold more than an equal share. Only complete frames count: each stream may buffer up to frame_bytes
+  # more.
   in_flight_bytes: 256MiB
   # Streams that one connection may open.
   streams: 1024
+  # Calls that one credential may have open, on all connections together. It may have as many again of those
+  # that a line waits for, such as camera streams and the interlock. Local callers without a credential count as
+  # one.
+  credential_streams: 1024
+  # Bytes of the requests that one credential may have open, without frames. A further request is refused.
+  credential_bytes: 256MiB
 
 # The model repository and the runtime.
 models:

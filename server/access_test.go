@@ -65,6 +65,11 @@ type guarded struct {
 
 func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
 	t.Helper()
+	return openGuardedWith(t, func(*server.Config) {}, replace...)
+}
+
+func openGuardedWith(t *testing.T, tweak func(*server.Config), replace ...func(*server.Deps)) *guarded {
+	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	g := &guarded{}
 	var err error
@@ -75,7 +80,12 @@ func openGuarded(t *testing.T, replace ...func(*server.Deps)) *guarded {
 	if g.keeper, err = certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, log); err != nil {
 		t.Fatal(err)
 	}
-	g.testServer = openWith(t, func(c *server.Config) { c.AlwaysAuth, c.Pprof = true, true }, func(d *server.Deps) {
+	configure := func(c *server.Config) {
+		c.AlwaysAuth = true
+		c.Pprof = true
+		tweak(c)
+	}
+	g.testServer = openWith(t, configure, func(d *server.Deps) {
 		d.Access, d.Certificates, d.Page = g.book, g.keeper, http.NotFoundHandler()
 		d.Served = realcatalog.NewServed(nil, nil, nil, log)
 		d.Products = noProducts{}

@@ -23,11 +23,15 @@ import (
 type listenerKind uint8
 
 const (
-	network     listenerKind = iota // TLS, and a credential for each call
-	local                           // a loopback port or listen.socket: callers on this machine
-	control                         // control.sock, which only the node's own user and root can open
-	localOrPeer                     // the loopback port of a node in a cluster: local in plain text, network over TLS
+	network      listenerKind = iota // TLS, and a credential for each call
+	local                            // a loopback port: callers on this machine
+	cameraSocket                     // listen.socket: its group may send frames, and needs a key for anything else
+	control                          // control.sock, which only the node's own user and root can open
+	localOrPeer                      // the loopback port of a node in a cluster: local in plain text, network over TLS
 )
+
+// cameraSocketName names the callers of listen.socket that show no key.
+const cameraSocketName = "a caller of listen.socket without a key"
 
 // taggedListener tags each connection with the kind of its listener.
 type taggedListener struct {
@@ -73,6 +77,8 @@ func (d handshaker) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthIn
 	switch v.kind {
 	case local:
 		return v.Conn, connIdentity{Principal: access.Principal{Role: access.Local}}, nil
+	case cameraSocket:
+		return v.Conn, connIdentity{Principal: access.Principal{Name: cameraSocketName, Role: access.Camera}}, nil
 	case control:
 		who, err := userOf(v.Conn)
 		return v.Conn, connIdentity{Principal: who}, err

@@ -128,7 +128,11 @@ func (g *nodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 
 // status returns the node's status, which is not ready while the server drains.
 func (s *Server) status(ctx context.Context) inspection.NodeStatus {
-	st := s.deps.Status.Status(ctx)
+	return s.statusFor(ctx, s.deps.Status.Status(ctx))
+}
+
+// statusFor adds what the server knows to the node's status, and hides what the caller may not see.
+func (s *Server) statusFor(ctx context.Context, st inspection.NodeStatus) inspection.NodeStatus {
 	if s.isDraining() {
 		st.Ready = false
 		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")

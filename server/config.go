@@ -31,6 +31,9 @@ type Config struct {
 	InFlightBytes int64
 	MaxStreams    int // streams that one connection may have open; must be positive
 
+	CredentialStreams int   // calls that one credential may have open; must be positive
+	CredentialBytes   int64 // bytes of the requests that one credential may have open, without frames; must be positive
+
 	HelloTimeout time.Duration // how long a camera's stream may be open without Hello; must be positive
 	PollInterval time.Duration // how often readiness is computed for probes and health watches; must be positive
 }
@@ -43,6 +46,7 @@ func Default() Config {
 	return Config{
 		GRPCAddress: "127.0.0.1:7070", HTTPAddress: "127.0.0.1:7071",
 		MaxFrameBytes: 64 << 20, MaxPixels: 128 << 20, Credits: 8, InFlightBytes: 256 << 20, MaxStreams: 1024,
+		CredentialStreams: 1024, CredentialBytes: 256 << 20,
 		HelloTimeout: 10 * time.Second, PollInterval: time.Second,
 	}
 }
@@ -65,6 +69,8 @@ func (c Config) Validate() error {
 		return invalid("InFlightBytes is %d, less than MaxFrameBytes %d: one frame must fit", c.InFlightBytes, c.MaxFrameBytes)
 	case c.MaxStreams < 1:
 		return invalid("MaxStreams is %d: give at least 1", c.MaxStreams)
+	case c.CredentialStreams < 1 || c.CredentialBytes < 1:
+		return invalid("CredentialStreams is %d and CredentialBytes %d: both must be positive", c.CredentialStreams, c.CredentialBytes)
 	case c.HelloTimeout <= 0 || c.PollInterval <= 0:
 		return invalid("HelloTimeout is %v and PollInterval %v: both must be positive", c.HelloTimeout, c.PollInterval)
 	}

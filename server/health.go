@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/access"
+	"github.com/assay-vision/assay/inspection"
 )
 
 // healthRecipe is the prefix of a recipe's health service name.
@@ -96,31 +97,12 @@ func (s *Server) health(ctx context.Context, service string) healthgrpc.HealthCh
 	return healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN
 }
 
-// statusTimeout bounds one computation of the shared readiness.
-const statusTimeout = 10 * time.Second
-
-// readiness caches whether the node is ready. The status behind it reads the database and all metrics.
-type readiness struct {
-	lock  chan struct{} // a lock that a cancelled call can stop waiting for
-	at    time.Time
-	ready bool
+// sharedStatus is status for probes and watches. It is computed once per PollInterval for all of them.
+func (s *Server) sharedStatus(ctx context.Context) inspection.NodeStatus {
+	st, _ := s.nodeStatus.get(ctx, func(ctx context.Context) (inspection.NodeStatus, error) {
+		return s.deps.Status.Status(ctx), nil
+	}) // the zero status of a cancelled call is not ready
+	return s.statusFor(ctx, st)
 }
 
-// ready answers probes and health watches. The status is computed once per PollInterval for all of them.
-func (s *Server) ready(ctx context.Context) bool {
-	r := &s.readiness
-	select {
-	case r.lock <- struct{}{}:
-		defer func() { <-r.lock }()
-	case <-ctx.Done():
-		return false
-	}
-	if time.Since(r.at) >= s.cfg.PollInterval {
-		// A caller who hangs up must not make the node unready for the others.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
-		defer cancel()
-		r.ready = s.status(ctx).Ready
-		r.at = time.Now()
-	}
-	return r.ready && !s.isDraining()
-}
+func (s *Server) ready(ctx context.Context) bool { return s.sharedStatus(ctx).Ready }

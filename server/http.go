@@ -115,6 +115,10 @@ func (s *Server) readyz(ctx context.Context) readyzBody {
 	} else {
 		st.Ready = s.ready(ctx)
 	}
+	return s.readyzOf(ctx, st)
+}
+
+func (s *Server) readyzOf(ctx context.Context, st inspection.NodeStatus) readyzBody {
 	return readyzBody{st.Ready, orEmpty(st.Reasons), orEmpty(st.Warnings), s.waiting.list(access.Caller(ctx))}
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	pb "google.golang.org/protobuf/proto"
+
 	"github.com/assay-vision/assay/inspection"
 	inferencepb "github.com/assay-vision/assay/proto/inference"
 	"github.com/assay-vision/assay/server/oip"
@@ -30,15 +32,15 @@ func (s *Server) admitInfer(ctx context.Context) error {
 	return nil
 }
 
+// chargeInfer counts the bytes of a tensor request until release is called.
+func (s *Server) chargeInfer(size int64) (release func(), _ error) {
+	if !s.inferBytes.tryAdd(size, s.cfg.InFlightBytes) {
+		return nil, fmt.Errorf("%w: tensor requests fill limits.in_flight_bytes: lower the concurrency", inspection.ErrOverloaded)
+	}
+	return func() { s.inferBytes.Add(-size) }, nil
+}
+
 func (s *Server) infer(ctx context.Context, name, version string, r oip.Request) (*inferencepb.ModelInferResponse, error) {
-	var size int64
-	for _, in := range r.Inputs {
-		size += int64(len(in.Data))
-	}
-	defer s.inferBytes.Add(-size)
-	if s.inferBytes.Add(size)-size >= s.cfg.InFlightBytes {
-		return nil, fmt.Errorf("%w: waiting tensors fill limits.in_flight_bytes: lower the concurrency", inspection.ErrOverloaded)
-	}
 	ran, outputs, err := s.deps.Served.Infer(ctx, name, version, r.Inputs)
 	if err != nil {
 		return nil, err
@@ -101,6 +103,11 @@ func (g *inferenceService) ModelInfer(ctx context.Context, m *inferencepb.ModelI
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ModelInfer", err)
 	}
+	release, err := g.srv.chargeInfer(int64(pb.Size(m)))
+	if err != nil {
+		return nil, g.srv.fail(ctx, "ModelInfer", err)
+	}
+	defer release()
 	request, err := oip.FromGRPC(m, signature)
 	if err != nil {
 		return nil, g.srv.fail(ctx, "ModelInfer", err)

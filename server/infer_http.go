@@ -44,9 +44,7 @@ func (s *Server) routeInference(mux *router) {
 		}))
 		mux.HandleFunc("POST "+model+"/infer", func(w http.ResponseWriter, r *http.Request) {
 			if err := s.handleInfer(w, r); err != nil {
-				// A client that is still sending would see a reset instead of the error. The read time-out ends this.
-				_, _ = io.Copy(io.Discard, r.Body)
-				s.failHTTP(w, r, err)
+				s.refuseUnread(w, r, err)
 			}
 		})
 	}
@@ -63,16 +61,38 @@ func (s *Server) describeModel(as func(inspection.Signature) any) http.HandlerFu
 	}
 }
 
+// readInferBody reads a body of at most limit bytes. One of a stated length takes no more memory than that.
+func readInferBody(r *http.Request, limit int64) (body []byte, err error) {
+	switch {
+	case r.ContentLength > limit:
+		return nil, errBodyTooLarge
+	case r.ContentLength >= 0:
+		body = make([]byte, r.ContentLength)
+		_, err = io.ReadFull(r.Body, body)
+	default:
+		body, err = io.ReadAll(io.LimitReader(r.Body, limit+1))
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%w: the body did not arrive whole: send it again", inspection.ErrInvalid)
+	case int64(len(body)) > limit:
+		return nil, errBodyTooLarge
+	}
+	return body, nil
+}
+
 func (s *Server) handleInfer(w http.ResponseWriter, r *http.Request) error {
 	if err := s.admitInfer(r.Context()); err != nil {
 		return err
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, int64(s.cfg.MaxFrameBytes)+1))
+	release, err := s.chargeInfer(bodySize(r, int64(s.cfg.MaxFrameBytes)))
 	if err != nil {
-		return fmt.Errorf("%w: the body did not arrive whole: send it again", inspection.ErrInvalid)
+		return err
 	}
-	if len(body) > s.cfg.MaxFrameBytes {
-		return errBodyTooLarge
+	defer release()
+	body, err := readInferBody(r, int64(s.cfg.MaxFrameBytes))
+	if err != nil {
+		return err
 	}
 	name, version := r.PathValue("name"), r.PathValue("version")
 	signature, err := s.deps.Served.Signature(name, version)

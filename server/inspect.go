@@ -86,7 +86,7 @@ func (st *stream) receive() error {
 			return err
 		}
 		// Too many bytes are in flight: not reading on closes the HTTP/2 window, and the camera waits.
-		if err := st.srv.budget.wait(st.ctx); err != nil {
+		if err := st.srv.budget.wait(st.ctx, ownerOf(st.ctx)); err != nil {
 			return status.FromContextError(err).Err()
 		}
 	}

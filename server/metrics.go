@@ -21,6 +21,7 @@ type metrics struct {
 	refused   prometheus.Counter
 	panics    prometheus.Counter
 	evicted   prometheus.Counter
+	overQuota prometheus.Counter
 
 	sharedBytes prometheus.Counter
 }
@@ -60,6 +61,9 @@ func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
 		}),
 		evicted: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_anonymous_evictions_total", Help: "Connections without a credential that were closed for exceeding the budget.",
+		}),
+		overQuota: with.NewCounter(prometheus.CounterOpts{
+			Name: "assay_server_over_budget_calls_total", Help: "Calls refused because their credential had too many calls or bytes open.",
 		}),
 		refused: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_refused_calls_total", Help: "Calls refused for a missing or insufficient credential.",

@@ -31,7 +31,7 @@ func (p *peerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 		return receiveError(err)
 	}
 	received := time.Now()
-	image := p.srv.trackInFlight(up.Image)
+	image := p.srv.trackInFlight(ownerOf(rpc.Context()), up.Image)
 	defer image.Release()
 	frame := up.Msg.GetFrame()
 	if frame.GetJob() == nil {

@@ -25,6 +25,7 @@ type Queue interface {
 	DisposeBulk(ctx context.Context, d inspection.Disposition, targets []inspection.BulkTarget, overruleHolds bool) (inspection.BulkOutcome, error)
 	WithdrawBulk(ctx context.Context, bulk, operator string, lines []string) (inspection.BulkOutcome, error)
 	LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error)
+	Changed() <-chan struct{}
 	Changes(ctx context.Context, cursor string, q inspection.Query, send func(r inspection.Result, cursor string) error) (next string, more bool, err error)
 }
 

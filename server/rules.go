@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -149,6 +150,9 @@ func (b ruleTable) rights() map[string]rule {
 	return rights
 }
 
+// Routes returns every call that a server can answer, sorted: gRPC's by their full name, HTTP's by their pattern.
+func Routes() []string { return slices.Sorted(maps.Keys(rules.rights())) }
+
 // checkRules returns an error that names the calls without a rule.
 func (s *Server) checkRules(patterns []string) error {
 	calls := slices.DeleteFunc(append(s.methods(), patterns...), func(call string) bool {
@@ -192,7 +196,7 @@ func (s *Server) admit(ctx context.Context, call *tap.Info) (context.Context, er
 		by.conn.promote(valid)
 	}
 	admitted, err := authorize(ctx, right, who, err)
-	if by.Role == access.Local {
+	if by.Role == access.Local || by.Name == cameraSocketName {
 		err = cmp.Or(checkDirect(call.Header), err)
 	}
 	if valid != nil {
@@ -263,7 +267,7 @@ func (r *router) Handle(pattern string, next http.Handler) {
 		if valid != nil {
 			ctx = cancelWith(ctx, valid)
 		}
-		next.ServeHTTP(w, req.WithContext(ctx))
+		r.srv.serveWithQuota(w, req.WithContext(ctx), pattern, next)
 	})
 }
 

@@ -40,23 +40,27 @@ type Server struct {
 	started time.Time
 	shared  *shm.Server // nil without listen.socket
 
-	grpc         *grpc.Server
+	grpc         quotaServer
 	http         *http.Server
 	grpcListener net.Listener
 	sockets      []net.Listener // Unix sockets that gRPC is served on too
 	httpListener net.Listener
 	rights       map[string]rule // by the call
 
-	anonymous anonymousBudget
-	readiness readiness
-	waiting   waitingBoards
-	viewer    *viewer
+	anonymous  anonymousBudget
+	quotas     quotas
+	nodeStatus *cached[inspection.NodeStatus] // it reads the database and all metrics
+	waiting    waitingBoards
+	viewer     *viewer
 
 	streams  atomic.Int64 // camera streams that said Hello
 	inFlight atomic.Int64 // frames without an answer
 
 	inferCalls atomic.Int64 // see admitInfer
-	inferBytes atomic.Int64 // of the tensors that wait or run
+	inferBytes byteCounter  // see chargeInfer
+
+	noteSlots chan struct{} // semaphore for the Announced and Dropped messages of all streams that are being recorded
+	rangeSlot chan struct{} // the same for a Dropped of several frames
 
 	draining  chan struct{} // closed when Close begins
 	drainOnce sync.Once
@@ -85,8 +89,11 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	s.viewer = newViewer(cfg.MaxPixels, s.log, s.draining)
 	s.metrics = newMetrics(deps.Registerer, func() float64 { return float64(s.budget.inUse()) })
 	s.anonymous.evicted = s.metrics.evicted
-	s.readiness.lock = make(chan struct{}, 1)
-	s.grpc = grpc.NewServer(append(proto.ServerOptions(cfg.MaxFrameBytes, MaxMessageBytes), s.transport()...)...)
+	s.nodeStatus = newCached[inspection.NodeStatus](cfg.PollInterval)
+	s.noteSlots = make(chan struct{}, maxNodeNotes)
+	s.rangeSlot = make(chan struct{}, 1)
+	options := append(proto.ServerOptions(cfg.MaxFrameBytes, MaxMessageBytes), s.transport()...)
+	s.grpc = quotaServer{grpc.NewServer(options...), s}
 	s.register()
 	routes, patterns := s.routes()
 	if err := s.checkRules(patterns); err != nil {
@@ -125,7 +132,7 @@ func (s *Server) listen() (err error) {
 		field, path string
 		mode        os.FileMode
 		entrance    listenerKind
-	}{{"listen.socket", s.cfg.Socket, 0o660, local}, {"node.data_dir", s.cfg.Control, 0o600, control}} {
+	}{{"listen.socket", s.cfg.Socket, 0o660, cameraSocket}, {"node.data_dir", s.cfg.Control, 0o600, control}} {
 		if socket.path == "" {
 			continue
 		}

@@ -24,6 +24,9 @@ import (
 // maxNotes bounds the Announced and Dropped messages of one stream that are being recorded.
 const maxNotes = 64
 
+// maxNodeNotes bounds those of all streams that are at the store. They share its queue with the frames of all lines.
+const maxNodeNotes = 128
+
 // heartbeatInterval is the time between heartbeats. A camera fails over after four silent intervals.
 const heartbeatInterval = time.Second
 
@@ -197,7 +200,7 @@ func (st *stream) frame(h *assayv1.FrameHeader, image *inspection.Buffer, receiv
 		image.Release()
 		return status.Errorf(codes.FailedPrecondition, "frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
 	}
-	size, held := image.Len(), s.trackInFlight(image)
+	size, held := image.Len(), s.trackInFlight(ownerOf(st.ctx), image)
 	job, refused := st.resolve(h, held, received)
 	var armed arming.Delivery
 	if refused == nil {
@@ -240,15 +243,15 @@ func (s *Server) withHeaderSize(im inspection.Image) inspection.Image {
 
 // trackInFlight counts an image's bytes as in flight until the last reference is released, even if its stream has
 // ended.
-func (s *Server) trackInFlight(image *inspection.Buffer) *inspection.Buffer {
+func (s *Server) trackInFlight(owner quotaKey, image *inspection.Buffer) *inspection.Buffer {
 	if image == nil {
 		return nil
 	}
 	n := int64(image.Len())
-	s.budget.add(n)
+	s.budget.add(owner, n)
 	return inspection.NewBuffer(func() {
 		image.Release()
-		s.budget.sub(n)
+		s.budget.sub(owner, n)
 	}, image.Bytes())
 }
 
@@ -265,7 +268,9 @@ func (st *stream) announced(m *assayv1.Announced) error {
 		return status.Errorf(codes.InvalidArgument, "announced.verdict of frame %d is %v: a camera's own verdict is FAIL, REVIEW or UNDETERMINED", key.Seq, a.Verdict)
 	}
 	return st.note("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
-		return st.srv.deps.Desk.Announce(st.ctx, key, a, m.GetSimulated())
+		return st.inSlot(st.srv.noteSlots, func(ctx context.Context) error {
+			return st.srv.deps.Desk.Announce(ctx, key, a, m.GetSimulated())
+		})
 	})
 }
 
@@ -286,12 +291,27 @@ func (st *stream) dropped(m *assayv1.Dropped) error {
 		d.Part = &spec
 	}
 	armed := st.station().Lose(st.ctx, d)
+	slots := st.srv.noteSlots
+	if d.First != d.Last { // its commit may read thousands of results, so no group gets two of them
+		slots = st.srv.rangeSlot
+	}
 	return st.note("dropped", &assayv1.Recorded{Dropped: []uint64{d.First}}, func() error {
 		if err := armed.Prepare(st.ctx); err != nil {
 			return err
 		}
-		return st.srv.deps.Desk.Drop(st.ctx, d)
+		return st.inSlot(slots, func(ctx context.Context) error { return st.srv.deps.Desk.Drop(ctx, d) })
 	})
+}
+
+// inSlot runs record when a semaphore has room.
+func (st *stream) inSlot(slots chan struct{}, record func(context.Context) error) error {
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+		return record(st.ctx)
+	case <-st.ctx.Done():
+		return context.Cause(st.ctx)
+	}
 }
 
 // note records an Announced or Dropped message asynchronously and acknowledges it. Without an acknowledgement the

@@ -34,6 +34,7 @@ type resultStream struct {
 
 	begun            bool // the header is written
 	counted          bool // no result has changed since the last count
+	mayHaveLeft      bool // a result may have left the filter since the last heartbeat
 	open, held       int
 	claims           []inspection.Claim
 	statusAt, beatAt time.Time
@@ -81,6 +82,9 @@ func (e *resultStream) parse(r *http.Request) (err error) {
 
 func (e *resultStream) run(ctx context.Context) error {
 	for {
+		changed := e.srv.deps.Queue.Changed() // before reading, so that no commit falls in between
+		// A result that no longer has the verdict asked for is in no event.
+		e.mayHaveLeft = len(e.query.Verdicts) > 0
 		next, more, err := e.srv.deps.Queue.Changes(ctx, e.cursor, e.query, func(r inspection.Result, cursor string) error {
 			e.cursor, e.counted = cursor, false
 			return e.sendMessage("result", e.srv.result(r))
@@ -95,8 +99,35 @@ func (e *resultStream) run(ctx context.Context) error {
 		if more {
 			continue
 		}
+		if err := e.awaitChange(ctx, changed); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitChange sends the periodic events until there was a commit and it is this stream's turn to read it.
+func (e *resultStream) awaitChange(ctx context.Context, changed <-chan struct{}) error {
+	earliest := time.Now().Add(watchEvery)
+	var turn <-chan time.Time
+	for {
+		due := time.Until(e.beatAt.Add(heartbeatEvery))
+		if e.withStatus {
+			due = min(due, time.Until(e.statusAt.Add(statusEvery)))
+		}
 		select {
-		case <-time.After(watchEvery):
+		case <-changed:
+			changed = nil
+			wait := time.Until(earliest)
+			if q := quotaOf(ctx); q != nil {
+				wait = max(wait, q.reserveRead())
+			}
+			turn = time.After(wait)
+		case <-turn:
+			return nil
+		case <-time.After(due):
+			if err := e.sendDue(ctx); err != nil {
+				return err
+			}
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -107,15 +138,15 @@ func (e *resultStream) run(ctx context.Context) error {
 func (e *resultStream) sendDue(ctx context.Context) error {
 	if time.Since(e.beatAt) >= heartbeatEvery {
 		e.beatAt = time.Now()
-		data, err := json.Marshal(e.srv.readyz(ctx))
+		data, err := json.Marshal(e.srv.readyzOf(ctx, e.srv.sharedStatus(ctx)))
 		if err == nil {
 			err = e.send("health", data)
 		}
 		if err != nil {
 			return err
 		}
-		// A result that no longer has the verdict asked for is in no event.
-		e.counted = e.counted && len(e.query.Verdicts) == 0
+		e.counted = e.counted && !e.mayHaveLeft
+		e.mayHaveLeft = false
 	}
 	if e.withStatus && time.Since(e.statusAt) >= statusEvery {
 		e.statusAt = time.Now()
@@ -128,7 +159,7 @@ func (e *resultStream) sendDue(ctx context.Context) error {
 
 // sendStatus sends the counts and claims if they may have changed.
 func (e *resultStream) sendStatus(ctx context.Context) error {
-	claims, err := e.srv.deps.Queue.Claims(ctx, e.query.Lines)
+	claims, err := e.readClaims(ctx)
 	same := slices.EqualFunc(claims, e.claims, func(a, b inspection.Claim) bool { a.Left = b.Left; return a == b })
 	if err != nil || same && e.counted {
 		return err
@@ -150,6 +181,17 @@ func (e *resultStream) sendStatus(ctx context.Context) error {
 		status.Claims = append(status.Claims, fromClaim(c))
 	}
 	return e.sendMessage("status", status)
+}
+
+// readClaims shares one read among the streams of a credential, which all see the same lines.
+func (e *resultStream) readClaims(ctx context.Context) ([]inspection.Claim, error) {
+	read := func(ctx context.Context) ([]inspection.Claim, error) {
+		return e.srv.deps.Queue.Claims(ctx, e.query.Lines)
+	}
+	if q := quotaOf(ctx); q != nil {
+		return q.claims.get(ctx, read)
+	}
+	return read(ctx)
 }
 
 func (e *resultStream) sendMessage(event string, m pb.Message) error {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/store/postgres"
@@ -59,4 +61,26 @@ func TestSerialIsNotBoundToEndlessPart(t *testing.T) {
 	if _, err := s.SetSerial(t.Context(), frames[0].Key.ID(), "SN1"); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got %v, want ErrRefused", err)
 	}
+}
+
+// A commit wakes every watch, so the server must be able to slow them down.
+func TestWatchesAwaitTheirPace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openOn(t, postgres.Config{})
+		var paced atomic.Int64
+		ctx, cancel := context.WithCancel(inspection.WithWatchPace(t.Context(), func(context.Context) { paced.Add(1) }))
+		var all sync.WaitGroup
+		all.Go(func() { _ = s.Watch(ctx, "", inspection.Query{Line: "other"}, nil) })
+		all.Go(func() {
+			_, _ = s.PartsAfter(ctx, inspection.PartChanges{Wait: time.Minute}, inspection.PartQuery{Line: "other"})
+		})
+		synctest.Wait()
+		succeed(t, s.Commit(t.Context(), newParts(1, 1)))
+		synctest.Wait()
+		cancel()
+		all.Wait()
+		if got := paced.Load(); got != 2 {
+			t.Errorf("%d of 2 watches awaited their pace", got)
+		}
+	})
 }

@@ -47,7 +47,15 @@ type restTensor struct {
 	Name, Datatype string
 	Shape          shortList[int64]
 	Parameters     restParameters
-	Data           json.RawMessage
+	Data           bodyText
+}
+
+// bodyText is a json.RawMessage that points into the body, which json.Unmarshal does not copy.
+type bodyText []byte
+
+func (t *bodyText) UnmarshalJSON(text []byte) error {
+	*t = text
+	return nil
 }
 
 type restRequest struct {
@@ -116,6 +124,7 @@ func (m restRequest) header(s inspection.Signature) (Request, error) {
 // t's type, and for one too many.
 func parseNumbers(t inspection.Tensor, text []byte) (data []byte) {
 	size := t.Size()
+	data = make([]byte, 0, min(size, 2*len(text))) // a value takes two bytes of text at least, and four of data at most
 	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r <= ' ' || r == ',' || r == '[' || r == ']' }) {
 		v, err := strconv.ParseFloat(string(word), 32)
 		switch {
