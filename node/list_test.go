@@ -32,7 +32,8 @@ func TestListsOfNamesHaveOneSyntax(t *testing.T) {
 		if err := cfg.Print(&printed); err != nil {
 			t.Fatal(err)
 		}
-		if again, err := read(write(t, printed.String()), nil, nil); err != nil || !slices.Equal(again.Parts.NoRead, want) {
+		again, err := read(write(t, printed.String()), nil, nil)
+		if err != nil || !slices.Equal(again.Parts.NoRead, want) {
 			t.Errorf("%s: the printed list loads as %q (%v), want %q", text, again.Parts.NoRead, err, want)
 		}
 	}

@@ -38,7 +38,8 @@ func TestSerialsAreReadInTheStationsFormat(t *testing.T) {
 		r := registers{format: c.format}
 		r.write(HoldingSerial, c.values)
 		p := r.write(HoldingRequest, []uint16{1})
-		if p.serial != c.want || p.warning != "" || !strings.Contains(p.misuse, c.misuse) || c.misuse == "" && p.misuse != "" {
+		rightMisuse := strings.Contains(p.misuse, c.misuse) && (c.misuse == "") == (p.misuse == "")
+		if p.serial != c.want || p.warning != "" || !rightMisuse {
 			t.Errorf("%s: got %+v, want serial %q and misuse %q", name, *p, c.want, c.misuse)
 		}
 	}

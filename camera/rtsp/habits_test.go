@@ -80,7 +80,8 @@ func (h *habits) respond(r *base.Request, host string) base.Response {
 			h.nonce++
 			h.used = 0
 			response.StatusCode = base.StatusUnauthorized
-			set("WWW-Authenticate", fmt.Sprintf(`Digest realm="cam", nonce="%d", stale=%t, %s`, h.nonce, stale, h.challenge))
+			set("WWW-Authenticate",
+				fmt.Sprintf(`Digest realm="cam", nonce="%d", stale=%t, %s`, h.nonce, stale, h.challenge))
 			return response
 		}
 		h.used++
@@ -144,13 +145,14 @@ func TestOtherMakersHabitsDoNotStopTheVideo(t *testing.T) {
 		"faulty audio":          {sdp: sessionSDP + videoSDP + faultyAudioSDP},
 		"faulty audio first":    {sdp: sessionSDP + faultyAudioSDP + videoSDP},
 		"faulty metadata":       {sdp: sessionSDP + videoSDP + "m=application 0 RTP/AVP\r\n"},
-		"ids of some tracks":    {sdp: sessionSDP + "a=group:FEC 1 2\r\n" + videoSDP + "m=audio 0 RTP/AVP 0\r\na=mid:2\r\n"},
-		"relative control":      {sdp: sessionSDP + "a=control:main\r\n" + videoSDP},
-		"no Content-Type":       {noContentType: true},
-		"base without scheme":   {contentBase: "HOST/live/main/"},
-		"base of another host":  {contentBase: "10.0.0.20/live/main/"},
-		"base without host":     {contentBase: "/live/main/"},
-		"relative base":         {contentBase: "main/"},
+		"ids of some tracks": {sdp: sessionSDP + "a=group:FEC 1 2\r\n" + videoSDP +
+			"m=audio 0 RTP/AVP 0\r\na=mid:2\r\n"},
+		"relative control":     {sdp: sessionSDP + "a=control:main\r\n" + videoSDP},
+		"no Content-Type":      {noContentType: true},
+		"base without scheme":  {contentBase: "HOST/live/main/"},
+		"base of another host": {contentBase: "10.0.0.20/live/main/"},
+		"base without host":    {contentBase: "/live/main/"},
+		"relative base":        {contentBase: "main/"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			listener := must(net.Listen("tcp", "127.0.0.1:0"))

@@ -152,7 +152,8 @@ func TestStrokesThatTouchLeaveNoSlit(t *testing.T) {
 		"copper of 0.1 mm": {strokes(10, 30, 0), 0, 255},
 	} {
 		for _, scale := range []int{20, 48} {
-			got, _, err := Render(t.Context(), Options{Layer: write(t, c.layer), Outline: outline, Scale: float64(scale)})
+			options := Options{Layer: write(t, c.layer), Outline: outline, Scale: float64(scale)}
+			got, _, err := Render(t.Context(), options)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -160,7 +161,9 @@ func TestStrokesThatTouchLeaveNoSlit(t *testing.T) {
 			for y := 2 * scale; y < 4*scale; y++ {
 				square = append(square, got.Pix[got.PixOffset(2*scale, y):][:2*scale]...)
 			}
-			if darkest, lightest := slices.Min(square), slices.Max(square); darkest != c.darkest || lightest != c.lightest {
+			darkest := slices.Min(square)
+			lightest := slices.Max(square)
+			if darkest != c.darkest || lightest != c.lightest {
 				t.Errorf("%s at %d px/mm: grey %d to %d, want %d to %d",
 					name, scale, darkest, lightest, c.darkest, c.lightest)
 			}
