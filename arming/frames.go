@@ -79,6 +79,9 @@ func imageOf(job *inspection.Job) image {
 	}
 	im := image{view: f.View, asked: job.Recipe.PartSpec().Views, latest: f.Capture.Received.Add(-f.Capture.Age)}
 	im.earliest = im.latest.Add(-max(0, f.Capture.Doubt-tick))
+	if f.Exposure > 0 {
+		im.exposed = im.earliest.Add(-f.Exposure)
+	}
 	if !inspection.IsNoRead(f.Serial, nil) {
 		im.serial = f.Serial
 	}
@@ -125,7 +128,7 @@ func (d Delivery) Prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	return d.station.recordFaults(ctx)
+	return d.station.recordPending(ctx)
 }
 
 // failStoredPart fails the part before a stray image if it was requested before a restart, or at another node.
@@ -138,7 +141,7 @@ func (s *Station) failStoredPart(ctx context.Context, im image) error {
 		return fmt.Errorf("find the part before an image without a request: %w", err)
 	}
 	for _, p := range page.Parts {
-		if !strings.HasPrefix(p.RunID, runPrefix) {
+		if !strings.HasPrefix(p.RunID, inspection.ArmedRunPrefix) {
 			continue
 		}
 		s.step(func(now time.Time) {

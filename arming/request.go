@@ -18,7 +18,7 @@ type Request struct {
 	request *request
 }
 
-// Armed reports whether the station is or was armed for the request. A displaced one is decided without that.
+// Armed reports whether the station is or was armed for the request. One that expires is decided without that.
 func (r *Request) Armed() bool {
 	r.station.mu.Lock()
 	defer r.station.mu.Unlock()
@@ -32,12 +32,18 @@ func (r *Request) Cancel() {
 	})
 }
 
+// Withdraw makes the part UNDETERMINED, because it was not triggered. Unlike Cancel, it does so even if images have
+// arrived.
+func (r *Request) Withdraw() {
+	r.station.step(func(now time.Time) { r.station.seq.withdraw(r.request, now) })
+}
+
 // States yields the current state and then each change, until ctx ends. While the store cannot be read, the part is
 // UNDETERMINED.
 func (r *Request) States(ctx context.Context) iter.Seq[inspection.ArmState] {
 	return func(yield func(inspection.ArmState) bool) {
 		s, changed := r.station, make(chan struct{}, 1)
-		s.step(func(time.Time) { s.watchers[changed] = r.request.runID })
+		s.step(func(time.Time) { s.watchers[changed] = r.request })
 		defer s.step(func(time.Time) { delete(s.watchers, changed) })
 		recheck := time.NewTicker(recheckEvery)
 		defer recheck.Stop()
@@ -70,7 +76,9 @@ func (r *Request) progress() progress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := progress{request: *r.request, inFlight: s.inFlight[r.request] > 0}
-	p.unrecorded = slices.ContainsFunc(s.gaps, func(e inspection.Entry) bool { return e.Drop.RunID == p.runID })
+	p.unrecorded = slices.ContainsFunc(s.pending, func(e inspection.Entry) bool {
+		return e.Drop != nil && e.Drop.RunID == p.runID
+	})
 	switch {
 	case !p.closed.IsZero() || p.complete():
 		p.phase = inspection.ArmInspecting
@@ -153,7 +161,7 @@ func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) 
 			}
 			if result.Effective.Verdict != inspection.Pass {
 				state.Defects += calledDefects(result.Judgements)
-				state.Fault = state.Fault || result.Frame.Key.Camera == gapCamera
+				state.Fault = state.Fault || result.Frame.Key.Camera == inspection.ArmingCamera
 			}
 		}
 	}

@@ -1,27 +1,37 @@
 package arming
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
-// maxHistory is how many requests of a station a late image can still put in doubt.
-const maxHistory = 1024
+const (
+	// maxHistory is how many requests of a station a late image can still put in doubt.
+	maxHistory = 1024
+	// triggerDelay is how long after a trigger its exposure may begin. A PLC may trigger and request in one scan.
+	triggerDelay = 20 * time.Millisecond
+)
 
 // request is one part in the sequence.
 type request struct {
 	runID, serial string
 	timeout       time.Duration
 
-	armed, closed time.Time // zero: not yet; a displaced request is closed and never armed
-	asked, views  []string  // required, and received
-	frames, lost  int       // images assigned to it, and those that a camera reported as lost
-	lastImage     time.Time
-	settles       bool          // it keeps the station until images have stopped coming
-	lag           time.Duration // added to the settle time
-	fault         string
-	faultAt       time.Time
+	made, armed, closed time.Time // zero: not yet; a request that expires is closed and never armed
+	next                time.Time // when the following request was made; zero: not yet
+	recorded            bool      // the store has it, so it may be armed
+	retry               bool      // it has the serial of the request before it, so its part stands still
+	delay               string    // the fault through which it has waited
+
+	asked, views []string // required, and received
+	frames, lost int      // images assigned to it, and those that a camera reported as lost
+	lastImage    time.Time
+	fault        string
+	faultAt      time.Time
 }
 
 // complete reports whether no further image is expected.
@@ -40,6 +50,7 @@ type image struct {
 	view, serial     string
 	asked            []string  // the views that its recipe requires
 	earliest, latest time.Time // bounds of its capture
+	exposed          time.Time // its exposure did not begin before this; zero: not known
 }
 
 // sequencer is the handshake of one station. It is a pure state machine: the caller supplies the time, calls advance
@@ -48,110 +59,194 @@ type sequencer struct {
 	timeout, settle time.Duration
 	started         time.Time
 
-	waiting, open *request
-	history       []*request // those that were armed, oldest first
+	open    *request
+	waiting []*request // one; two while the first lacks only its record
+	history []*request // those that were armed, oldest first
+	last    *request   // the newest one
 
-	// A request that is armed before suspectUntil may get an image of the part before it. That is harmless only if it
-	// has the same serial.
-	suspectUntil  time.Time
-	suspectSerial string
-	// After a timeout, the next request may take the overdue image, and its own may then be just as late.
-	suspectLag time.Duration
+	// No request is armed before quietUntil, because images of an abandoned one may still come. quietFor is its fault.
+	quietUntil time.Time
+	quietFor   string
+	// A request that is armed before suspectUntil may have been triggered too early, and get the next part's image.
+	suspectUntil time.Time
 
 	changed, faulted []*request
 }
 
-// submit arms the station for r, now or when the open request is closed.
+// submit queues r. It is armed when it is recorded and the station is free.
 func (s *sequencer) submit(r *request, now time.Time) {
 	s.advance(now)
-	if s.waiting != nil {
+	if s.last != nil {
+		s.last.next = now
+	}
+	room := 1
+	if s.open == nil && len(s.waiting) > 0 && s.waiting[0].delay == "" {
+		room = 2
+	}
+	if len(s.waiting) >= room {
+		const why = "a request came before the previous one was armed: " +
+			"wait for armed, or set arming.timeout and arming.settle below the cycle time"
+		for len(s.waiting) > 0 {
+			s.cancel(s.waiting[0], cmp.Or(s.waiting[0].delay, why), now)
+		}
 		// Such a controller may trigger without waiting, so the next image may show any of the three parts.
-		const why = "a request came before the previous one was armed: wait for armed, or shorten arming.timeout and arming.settle"
-		s.cancel(s.waiting, why, now)
-		if !s.open.complete() {
+		if s.open != nil && !s.open.complete() {
 			s.fail(s.open, why, now)
 		}
 	}
-	s.waiting = r
+	r.made = now
+	r.retry = s.last != nil && r.serial == s.last.serial && !inspection.IsNoRead(r.serial, nil)
+	s.last = r
+	s.waiting = append(s.waiting, r)
+	s.changed = append(s.changed, r)
 	s.advance(now)
 }
 
 // cancel closes a request that still lacks images.
 func (s *sequencer) cancel(r *request, why string, now time.Time) {
 	switch {
-	case r == s.waiting:
-		s.waiting, r.closed = nil, now
+	case slices.Contains(s.waiting, r):
+		s.waiting = slices.DeleteFunc(s.waiting, func(w *request) bool { return w == r })
+		r.closed = now
 		s.fail(r, why, now)
 	case r == s.open && !r.complete():
-		s.abandon(why, now)
+		s.abandon(why, now, s.settle)
 		s.advance(now)
 	}
 }
 
-// deadline returns when the open request will be closed, or zero if there is none.
-func (s *sequencer) deadline() time.Time {
-	r := s.open
-	switch {
-	case r == nil:
-		return time.Time{}
-	case !r.complete():
-		return r.armed.Add(r.timeout)
-	case !r.settles, r.lastImage.After(r.armed.Add(r.timeout + s.settle)): // a free-running camera never settles
-		return r.lastImage
-	}
-	return r.lastImage.Add(s.settle + r.lag)
+// withdraw fails a request whose part was not triggered. Images that it has show something else.
+func (s *sequencer) withdraw(r *request, now time.Time) {
+	const why = "the controller withdrew the request: inspect the part again"
+	s.cancel(r, why, now)
+	s.fail(r, why, now)
 }
 
-// advance closes the open request if it is due, and arms the waiting one.
-func (s *sequencer) advance(now time.Time) {
-	if r := s.open; r != nil && !now.Before(s.deadline()) {
-		switch {
-		case !r.complete():
-			s.abandon(fmt.Sprintf("an image did not arrive within %v: check the trigger, and that the camera sends to this node without a run id", r.timeout), now)
-			s.suspectLag = min(r.timeout, s.timeout)
-		case r.settles && now.Sub(r.lastImage) < s.settle:
-			s.abandon("images keep coming: set the camera to triggered mode", now)
-		default:
-			s.close(now)
+// deadline returns when advance has something to do, or zero.
+func (s *sequencer) deadline() time.Time {
+	var due []time.Time
+	if s.open != nil {
+		due = append(due, s.closesAt(s.open))
+	}
+	if len(s.waiting) > 0 {
+		r := s.waiting[0]
+		due = append(due, r.made.Add(s.maxWait(r)))
+		if s.open == nil && r.recorded {
+			due = append(due, s.quietUntil)
 		}
 	}
-	if s.open != nil || s.waiting == nil {
-		return
+	if len(due) == 0 {
+		return time.Time{}
 	}
-	r := s.waiting
-	s.open, s.waiting, r.armed = r, nil, now
+	return slices.MinFunc(due, time.Time.Compare)
+}
+
+// closesAt returns when the open request is closed. After a fault it keeps the station until images have stopped.
+func (s *sequencer) closesAt(r *request) time.Time {
+	switch {
+	case !r.complete():
+		return r.armed.Add(r.timeout)
+	case r.fault == "", r.lastImage.After(r.armed.Add(r.timeout + s.settle)): // a free-running camera never settles
+		return r.lastImage
+	}
+	return r.lastImage.Add(s.settle)
+}
+
+// maxWait is how long a request may wait: as long as a missed trigger just before it keeps the station.
+func (s *sequencer) maxWait(r *request) time.Duration {
+	return max(r.timeout, s.timeout) + s.timeout + s.settle
+}
+
+// advance closes the open request if it is due, and arms the waiting one or lets it expire.
+func (s *sequencer) advance(now time.Time) {
+	if s.open != nil && s.open.fault != "" {
+		s.delayWaiting(s.open.fault)
+	}
+	if s.open != nil && !now.Before(s.closesAt(s.open)) {
+		s.finish(now)
+	}
+	quiet := now.Before(s.quietUntil)
+	if quiet {
+		s.delayWaiting(s.quietFor)
+	}
+	for len(s.waiting) > 0 {
+		r := s.waiting[0]
+		free := s.open == nil && !quiet && r.recorded
+		switch {
+		// On a moving belt its part has gone by. To arm it would be the next missed trigger, and so on for ever.
+		case free && r.delay != "" && !r.retry:
+			s.cancel(r, r.delay, now)
+		case free:
+			s.arm(now)
+			if r.fault != "" {
+				s.delayWaiting(r.fault)
+			}
+		case !now.Before(r.made.Add(s.maxWait(r))):
+			why := fmt.Sprintf("the request was not armed within %v: see assay status", s.maxWait(r))
+			s.cancel(r, cmp.Or(r.delay, why), now)
+		default:
+			return
+		}
+	}
+}
+
+// delayWaiting notes that a fault keeps the waiting requests from being armed.
+func (s *sequencer) delayWaiting(fault string) {
+	for _, r := range s.waiting {
+		r.delay = cmp.Or(r.delay, "the request expired unarmed, during this fault: "+fault)
+	}
+}
+
+// arm gives the station to the first waiting request.
+func (s *sequencer) arm(now time.Time) {
+	r := s.waiting[0]
+	s.waiting = s.waiting[1:]
+	s.open = r
+	r.armed = now
 	s.history = append(s.history[max(0, len(s.history)+1-maxHistory):], r)
 	s.changed = append(s.changed, r)
 	if now.Before(s.suspectUntil) {
-		r.settles, r.lag = true, s.suspectLag
+		s.fail(r, "an image without a request came just before this part, so its images may show another one: "+
+			"inspect it again", now)
 	}
-	s.suspectUntil, s.suspectLag = time.Time{}, 0
-	if r.settles && (r.serial == "" || r.serial != s.suspectSerial) {
-		s.fail(r, "an image was missing or extra just before this part, so its images may show another one: inspect it again", now)
+	s.suspectUntil = time.Time{}
+}
+
+// finish closes the open request, which is due.
+func (s *sequencer) finish(now time.Time) {
+	switch r := s.open; {
+	case !r.complete():
+		why := fmt.Sprintf("an image did not arrive within %v: "+
+			"check the trigger, and that the camera sends to this node without a run id", r.timeout)
+		s.abandon(why, now, min(r.timeout, s.timeout)+s.settle) // it may only be late
+	case r.fault != "" && now.Sub(r.lastImage) < s.settle:
+		s.abandon("images keep coming: set the camera to triggered mode", now, s.settle)
+	default:
+		s.close(now)
 	}
 }
 
 func (s *sequencer) close(now time.Time) {
 	s.changed = append(s.changed, s.open)
-	s.open.closed, s.open = now, nil
+	s.open.closed = now
+	s.open = nil
 }
 
-// abandon closes the open request while images of it may still come.
-func (s *sequencer) abandon(why string, now time.Time) {
-	s.suspectUntil, s.suspectSerial, s.suspectLag = now.Add(s.reach()), s.open.serial, s.open.lag
-	if s.open.fault != "" { // images of the part before it may come too
-		s.suspectSerial = ""
-	}
+// abandon closes the open request, and keeps the station quiet while images of it may still come.
+func (s *sequencer) abandon(why string, now time.Time, quiet time.Duration) {
+	s.quietUntil = now.Add(quiet)
+	s.quietFor = why
 	s.fail(s.open, why, now)
 	s.close(now)
 }
 
-// reach is how long after a fault the next request is in doubt.
+// reach is how long after an image without a request the next request is in doubt.
 func (s *sequencer) reach() time.Duration { return max(s.timeout, s.settle) }
 
 func (s *sequencer) fail(r *request, why string, now time.Time) {
 	if r.fault == "" {
-		r.fault, r.faultAt, r.settles = why, now, true
+		r.fault = why
+		r.faultAt = now
 		s.changed, s.faulted = append(s.changed, r), append(s.faulted, r)
 	}
 }
@@ -163,6 +258,10 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 	if r == nil || im.earliest.Before(r.armed) {
 		s.stray(im, "an image was taken without a request, and may show this part or its neighbour: trigger once per part, after armed", now)
 		return nil
+	}
+	if !r.next.IsZero() && im.exposed.After(r.next.Add(triggerDelay)) {
+		s.fail(r, "an image was exposed after the next request, and may show that part: "+
+			"trigger only while armed, and make the next request after the last trigger", now)
 	}
 	why := ""
 	switch {
@@ -225,11 +324,13 @@ func (s *sequencer) stray(im image, why string, now time.Time) {
 			s.fail(r, why, now)
 		}
 	}
-	if s.open == nil {
-		s.suspectSerial = ""
-		if until.After(s.suspectUntil) {
-			s.suspectUntil = until
+	switch settled := now.Add(s.settle); {
+	case now.Before(s.quietUntil):
+		if settled.After(s.quietUntil) {
+			s.quietUntil = settled
 		}
+	case s.open == nil && until.After(s.suspectUntil):
+		s.suspectUntil = until
 	}
 }
 

@@ -18,32 +18,47 @@ func newSequencer() *sequencer {
 
 // wait lets time pass as the station's timer does.
 func (s *sequencer) wait(until time.Time) {
-	for s.open != nil && !s.deadline().After(until) {
-		s.advance(s.deadline())
+	for due := s.deadline(); !due.IsZero() && !due.After(until); due = s.deadline() {
+		s.advance(due)
 	}
 }
 
-// A script's steps are 1 ms apart: +SERIAL requests, VIEW[@AGE][=SERIAL] is an image, and a duration waits.
+// A script's steps are 1 ms apart: +SERIAL requests, -SERIAL withdraws, and a duration waits. VIEW[@AGE][=SERIAL] is
+// an image; after ! its age is that of its exposure.
 func TestSequences(t *testing.T) {
 	for _, c := range []struct{ name, views, script, want string }{
 		{"healthy", "t", "+A t +B t", "good good"},
 		{"armed waits for every view", "t b", "+A +B t", "armed waiting"},
 		{"and then goes on", "t b", "+A +B b t", "good armed"},
-		{"extra image", "t", "+Z t +A t t +B t +C 1s t", "good fault fault good"},
+		{"extra image", "t", "+Z t +A t t +B t 1s +C t", "good fault fault good"},
 		{"extra image long after", "t", "+A t 1h t 1h +B t", "fault good"},
-		{"view twice", "t b", "+A t b +B t t b +C 1s t b", "fault fault good"},
-		{"taken before arming", "t", "+A t 1s +B t@500ms t +C 1s t", "fault fault good"},
+		{"view twice", "t b", "+A t b +B t t b 1s +C t b", "fault fault good"},
+		{"taken before arming", "t", "+A t 1s +B t@500ms t 1s +C t", "fault fault good"},
 		{"spooled", "t", "+A t 1s +B t +C t +D t@500ms t", "fault fault good good"},
 		{"spooled before the start", "t", "+A t@1h t", "good"},
-		{"no image", "t", "+A +B 5s t +C 6s t", "fault fault good"},
-		{"late image without an age", "t", "+A +B 5s t +C 500ms t 6s t", "fault fault good"},
-		{"every image is late", "t", "+A +B 5500ms t +C 5s t", "fault fault waiting"},
-		{"retry of one serial", "t", "+A 5s +A t", "fault good"},
-		{"retry gets both images", "t", "+A 5s +A t +B t", "fault fault waiting"},
-		{"lost image", "t", "+A lost +B 1s t", "fault good"},
+		{"no image", "t", "+A +B 11s +C t", "fault expired good"},
+		{"no request is armed while an image may be late", "t", "+A 10s +B 900ms", "fault waiting"},
+		{"late image without an age", "t", "+A +B 5500ms t 5500ms +C t", "fault expired good"},
+		{"very late image", "t", "+A 10500ms t 600ms +B", "fault waiting"},
+		{"every image is late", "t", "+A +B 5500ms t 5500ms +C 5500ms t", "fault expired fault"},
+		{"retry of one serial", "t", "+A 5s +A 6s t", "fault good"},
+		{"retry does not get the late image", "t", "+A 5s +A t 6s", "fault armed"},
+		{"no serial is no retry", "t", "+ 5s + 6s", "fault expired"},
+		{"lost image", "t", "+A lost 1s +B t", "fault good"},
+		{"waited through a fault", "t", "+A lost +B 1s", "fault expired"},
 		{"other serial", "t", "+A t=A +B t=A", "fault fault"},
-		{"controller does not wait", "t", "+A +B +C t 1s t", "fault fault good"},
-		{"free-running camera", "t", "t +A +B" + strings.Repeat(" t 500ms", 14), "fault fault"},
+		{"controller does not wait", "t", "+A +B +C t 1s +D t", "fault expired expired good"},
+		{"free-running camera", "t", "t +A +B" + strings.Repeat(" t 500ms", 24), "fault expired"},
+		{"withdrawn while waiting", "t", "+A +B -B t +C t", "good expired good"},
+		{"withdrawn while armed", "t", "+A -A 1s +B t", "fault good"},
+		{"its image may still come", "t", "+A -A +B t 1s", "fault expired"},
+		{"withdrawn after a false trigger", "t", "+A t -A +B t", "fault good"},
+		{"exposed after the next request", "t", "+A +B 400ms !t", "fault waiting"},
+		{"also if that was withdrawn", "t", "+A +B -B 400ms !t", "fault expired"},
+		{"last view exposed after it", "t b", "+A !t +B 400ms !b", "fault waiting"},
+		{"exposed before the next request", "t", "+A 10ms +B 400ms !t@405ms", "good armed"},
+		{"triggered in the same scan", "t", "+A +B 10ms !t", "good armed"},
+		{"a file arrives after it", "t", "+A +B 400ms t", "good armed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := play(strings.Fields(c.views), c.script); got != c.want {
@@ -62,15 +77,22 @@ func play(views []string, script string) string {
 		s.wait(now)
 		switch {
 		case step[0] == '+':
-			all = append(all, &request{serial: step[1:], timeout: s.timeout})
+			all = append(all, &request{serial: step[1:], timeout: s.timeout, recorded: true})
 			s.submit(all[len(all)-1], now)
+		case step[0] == '-':
+			s.withdraw(all[slices.IndexFunc(all, func(r *request) bool { return r.serial == step[1:] })], now)
 		case step == "lost":
 			s.lose(1, views, now)
 		case notPause != nil:
 			rest, serial, _ := strings.Cut(step, "=")
 			view, ago, _ := strings.Cut(rest, "@")
 			age, _ := time.ParseDuration(ago)
-			s.assign(image{view: view, serial: serial, asked: views, earliest: now.Add(-age), latest: now.Add(-age)}, now)
+			view, exposed := strings.CutPrefix(view, "!")
+			im := image{view: view, serial: serial, asked: views, earliest: now.Add(-age), latest: now.Add(-age)}
+			if exposed {
+				im.exposed = im.earliest
+			}
+			s.assign(im, now)
 		}
 	}
 	var got []string
@@ -82,6 +104,8 @@ func play(views []string, script string) string {
 
 func (r *request) outcome() string {
 	switch {
+	case r.fault != "" && r.armed.IsZero():
+		return "expired"
 	case r.fault != "":
 		return "fault"
 	case r.complete():
@@ -127,10 +151,13 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 	upTo := func(ms int) time.Duration {
 		return time.Duration(rapid.IntRange(1, ms).Draw(t, "ms")) * time.Millisecond
 	}
-	r := &request{serial: fmt.Sprint(len(l.history)), timeout: l.timeout}
-	l.submit(r, l.now)
-	for asked := l.now; r.armed.IsZero(); l.pass(10 * time.Millisecond) {
-		if l.now.Sub(asked) > 2*(l.timeout+l.settle)+10*time.Millisecond {
+	var r *request
+	for asked := l.now; r == nil || r.armed.IsZero(); l.pass(10 * time.Millisecond) {
+		if r == nil || !r.closed.IsZero() { // the part stands still, so an expired request is made again
+			r = &request{serial: fmt.Sprint(len(l.history)), timeout: l.timeout, recorded: true}
+			l.submit(r, l.now)
+		}
+		if r.armed.IsZero() && l.now.Sub(asked) > 2*(l.timeout+l.settle)+10*time.Millisecond {
 			t.Fatal("the station is never armed")
 		}
 	}
@@ -194,6 +221,65 @@ func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
 			}
 			if r.fault != "" && slices.Contains(good, r) {
 				t.Fatalf("healthy part %s: %s", r.serial, r.fault)
+			}
+		}
+	})
+}
+
+// belt runs good parts past a PLC that triggers a part only if it is armed by then, and returns how many are lost to
+// one missed trigger.
+func belt(t *rapid.T, s *sequencer, cycle time.Duration) (lost int) {
+	// The image arrives before the timeout, and before the next part's trigger.
+	lead := time.Duration(rapid.Int64Range(1, int64(min(s.timeout, cycle)*6/10)).Draw(t, "lead"))
+	latency := time.Duration(rapid.Int64Range(1, int64(min(s.timeout, cycle)*3/10)).Draw(t, "latency"))
+	withdraws := rapid.Bool().Draw(t, "withdraws")
+	const missed = 3
+	var all []*request
+	for n := range 100 {
+		now := epoch.Add(time.Duration(n) * cycle)
+		r := &request{serial: fmt.Sprint(n), timeout: s.timeout, recorded: true}
+		all = append(all, r)
+		s.wait(now)
+		s.submit(r, now)
+		now = now.Add(lead)
+		s.wait(now)
+		switch {
+		case !r.armed.IsZero() && n != missed:
+			s.wait(now.Add(latency))
+			s.assign(image{earliest: now, latest: now, exposed: now}, now.Add(latency))
+		case r.armed.IsZero() && withdraws:
+			s.withdraw(r, now)
+		}
+	}
+	for _, r := range all {
+		if r.outcome() != "good" {
+			lost++
+		}
+	}
+	return lost
+}
+
+func TestAMissedTriggerDoesNotStopAMovingBelt(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		cycle := time.Duration(rapid.IntRange(3, 100).Draw(t, "cycle")) * 100 * time.Millisecond
+		if lost := belt(t, newSequencer(), cycle); time.Duration(lost-2)*cycle > 11*time.Second {
+			t.Errorf("with the defaults %d parts are lost, want at most two parts and 11 s", lost)
+		}
+		tuned := &sequencer{timeout: cycle * 9 / 10, settle: cycle * 9 / 10, started: epoch}
+		if lost := belt(t, tuned, cycle); lost > 3 {
+			t.Errorf("with timeouts set for the cycle time %d parts are lost, want at most 3", lost)
+		}
+	})
+}
+
+func TestTheGuidesTableOfLostParts(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		for _, c := range []struct {
+			cycle time.Duration
+			lost  int
+		}{{300 * time.Millisecond, 37}, {2 * time.Second, 6}, {10 * time.Second, 2}} {
+			if lost := belt(t, newSequencer(), c.cycle); lost != c.lost {
+				t.Errorf("at a cycle time of %v %d parts are lost, want %d", c.cycle, lost, c.lost)
 			}
 		}
 	})

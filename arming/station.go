@@ -16,9 +16,8 @@ import (
 )
 
 const (
-	runPrefix = "arm-"   // begins the run id of every request
-	gapCamera = "arming" // the camera name under which faults are recorded
-	maxGaps   = 4096     // unrecorded faults, beyond which requests are refused
+	maxPending  = 4096 // unrecorded requests and faults, beyond which requests are refused
+	recordBatch = 64   // of them in one commit, for which frames wait
 
 	// recheckEvery is the interval for retries, and for asking the interlock again: a hold or a lost lease changes its
 	// answer without changing the part.
@@ -34,18 +33,19 @@ type Station struct {
 	faults   prometheus.Counter
 
 	retime, record chan struct{} // wake keepTime and keepRecording
-	recording      chan struct{} // held by recordFaults
+	recording      chan struct{} // held by recordPending
 
 	mu        sync.Mutex
 	seq       sequencer
+	requests  []*request // the last ones that were made, oldest first
 	seen      map[inspection.FrameKey]*assignment
 	seenOrder []inspection.FrameKey
-	inFlight  map[*request]int         // deliveries without an answer
-	gaps      []inspection.Entry       // faults that are not recorded yet
-	watchers  map[chan struct{}]string // to the run id
-	recipe    string                   // of the last frame
-	views     []string                 // of that recipe
-	voided    string                   // the run id that failStoredPart failed last
+	inFlight  map[*request]int   // deliveries without an answer
+	pending   []inspection.Entry // requests and faults that are not recorded yet, oldest first
+	watchers  map[chan struct{}]*request
+	recipe    string   // of the last frame
+	views     []string // of that recipe
+	voided    string   // the run id that failStoredPart failed last
 	warning   string
 	warnedAt  time.Time
 }
@@ -53,28 +53,88 @@ type Station struct {
 // Name returns the station's name.
 func (s *Station) Name() Name { return s.name }
 
-// Arm submits a request and returns at once. It displaces a request that still waits. serial may be empty, and a
-// timeout of 0 means Config.Timeout. ErrInvalid, or ErrOverloaded while faults cannot be recorded.
-func (s *Station) Arm(serial string, timeout time.Duration) (_ *Request, err error) {
-	serial = inspection.CleanName(serial)
-	if err := inspection.ValidName("serial", serial); err != nil {
+// Arm submits a request and returns at once. The station is armed for it only when it is recorded. It displaces a
+// request that still waits. Line and Station of ask are ignored.
+//
+// ErrInvalid, or ErrOverloaded while too much cannot be recorded.
+func (s *Station) Arm(ask inspection.ArmRequest) (_ *Request, err error) {
+	ask = s.clean(ask)
+	if err := inspection.ValidName("serial", ask.Serial); err != nil {
 		return nil, err
 	}
-	if timeout < 0 || timeout > MaxTimeout {
-		return nil, fmt.Errorf("%w: timeout is %v: give at most %v", inspection.ErrInvalid, timeout, MaxTimeout)
+	if ask.Timeout < 0 || ask.Timeout > MaxTimeout {
+		return nil, fmt.Errorf("%w: timeout is %v: give at most %v", inspection.ErrInvalid, ask.Timeout, MaxTimeout)
 	}
-	r := &request{runID: runPrefix + rand.Text(), serial: serial, timeout: cmp.Or(timeout, s.seq.timeout)}
+	r := &request{
+		runID:   inspection.ArmedRunPrefix + rand.Text(),
+		serial:  ask.Serial,
+		timeout: cmp.Or(ask.Timeout, s.seq.timeout),
+	}
 	s.step(func(now time.Time) {
-		if len(s.gaps) >= maxGaps {
-			err = fmt.Errorf("%w: %d faults of %s cannot be recorded: see assay status", inspection.ErrOverloaded, len(s.gaps), s.name)
+		if len(s.pending) >= maxPending {
+			err = fmt.Errorf("%w: %d requests and faults of %s cannot be recorded: see assay status",
+				inspection.ErrOverloaded, len(s.pending), s.name)
 			return
 		}
+		record := s.recordOf(r)
+		record.Number = ask.Number
+		at := s.store.CaptureTime(inspection.Capture{Received: now})
+		s.pending = append(s.pending, inspection.Entry{Key: record.Key(), Request: &record, At: at})
+		signal(s.record)
+		s.requests = append(s.requests[max(0, len(s.requests)+1-maxHistory):], r)
 		s.seq.submit(r, now)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &Request{station: s, request: r}, nil
+}
+
+func (s *Station) clean(ask inspection.ArmRequest) inspection.ArmRequest {
+	ask.Line = s.name.Line
+	ask.Station = s.name.Station
+	ask.Serial = inspection.CleanName(ask.Serial)
+	return ask
+}
+
+// recordOf is called under mu.
+func (s *Station) recordOf(r *request) inspection.OpenRequest {
+	return inspection.OpenRequest{
+		ArmRequest: inspection.ArmRequest{Line: s.name.Line, Station: s.name.Station, Serial: r.serial},
+		RunID:      r.runID,
+		Recipe:     s.recipe,
+		// It may wait, be armed, and then have its images judged.
+		Lifetime: s.seq.maxWait(r) + r.timeout + inspection.DefaultPartTimeout,
+	}
+}
+
+// Repeats reports whether the last numbered request in the store had the number and the serial of ask. So a request
+// is recognised after a restart, or at another node.
+func (s *Station) Repeats(ctx context.Context, ask inspection.ArmRequest) (bool, error) {
+	return s.store.IsLastRequest(ctx, s.clean(ask))
+}
+
+// Withdraw withdraws the request with a run id; see Request.Withdraw. ErrNotFound if this process has not made it.
+func (s *Station) Withdraw(runID string) error {
+	if s.withdraw(func(r *request) bool { return r.runID == runID }) {
+		return nil
+	}
+	return fmt.Errorf("request %q of %s: %w: withdraw it at the node that made it", runID, s.name, inspection.ErrNotFound)
+}
+
+// WithdrawSerial withdraws the newest request with a serial. It reports whether this process has made one.
+func (s *Station) WithdrawSerial(serial string) bool {
+	return s.withdraw(func(r *request) bool { return r.serial == serial })
+}
+
+func (s *Station) withdraw(match func(*request) bool) (found bool) {
+	s.step(func(now time.Time) {
+		if r := s.find(match); r != nil {
+			s.seq.withdraw(r, now)
+			found = true
+		}
+	})
+	return found
 }
 
 // Follow returns an earlier request. One that this process does not know is answered from the store alone.
@@ -89,10 +149,7 @@ func (s *Station) Follow(runID string) *Request {
 
 // find returns the newest request that matches, or nil. It is called under mu.
 func (s *Station) find(match func(*request) bool) *request {
-	if r := s.seq.waiting; r != nil && match(r) {
-		return r
-	}
-	for _, r := range slices.Backward(s.seq.history) {
+	for _, r := range slices.Backward(s.requests) {
 		if match(r) {
 			return r
 		}
@@ -104,15 +161,16 @@ func (s *Station) find(match func(*request) bool) *request {
 // So a part that comes again does not pass on its old verdict.
 func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part, error) {
 	s.mu.Lock()
-	gaps := slices.Clone(s.gaps)
+	pending := slices.Clone(s.pending)
 	var newest *request
 	if r := s.find(func(r *request) bool { return r.serial == serial }); r != nil {
 		newest = new(*r)
 	}
 	s.mu.Unlock()
 	p, err := s.store.LatestRun(ctx, s.name.Line, s.name.Station, serial)
-	faulted := slices.ContainsFunc(gaps, func(e inspection.Entry) bool {
-		return e.Drop.Serial == serial || e.Drop.RunID == p.RunID // the serial may have been bound later
+	faulted := slices.ContainsFunc(pending, func(e inspection.Entry) bool {
+		// The serial may have been bound later.
+		return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == p.RunID)
 	})
 	if faulted || newest != nil && !s.covers(&p, newest) {
 		p.InDoubt = cmp.Or(p.InDoubt, "the outcome of a request for this part is not recorded yet: ask again, or inspect the part again")
@@ -136,7 +194,7 @@ func (s *Station) step(transition func(now time.Time)) {
 	defer s.mu.Unlock()
 	transition(time.Now())
 	for _, r := range s.seq.faulted {
-		s.gaps = append(s.gaps, s.gap(r))
+		s.pending = append(s.pending, s.gap(r))
 		s.warning, s.warnedAt = fmt.Sprintf("part %q: %s", r.serial, r.fault), r.faultAt
 		s.faults.Inc()
 		signal(s.record)
@@ -148,25 +206,21 @@ func (s *Station) step(transition func(now time.Time)) {
 	s.seq.changed, s.seq.faulted = nil, nil
 }
 
-// gap returns the record of a fault. It joins the part by its run id, before or after the frames, and is idempotent.
+// gap returns the record of a request's fault.
 func (s *Station) gap(r *request) inspection.Entry {
-	key := inspection.FrameKey{Line: s.name.Line, Station: s.name.Station, Camera: gapCamera, Session: r.runID, Seq: 1}
-	d := &inspection.Drop{
-		Key: key, First: 1, Last: 1, At: r.faultAt, Serial: r.serial, RunID: r.runID, Recipe: s.recipe,
-		Reason: string(inspection.ReasonArming), Detail: inspection.TruncateDetail(r.fault),
-	}
+	gap := s.recordOf(r).Gap(r.fault, r.faultAt)
 	if r.frames == 0 && !r.closed.IsZero() { // no image will come: close the part, so that the MES hears of it now
-		d.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
+		gap.Drop.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
 	}
 	// Dated by the fault and not by the commit, or it could outrank the part's next inspection.
-	at := inspection.Capture{Received: r.faultAt, Age: r.faultAt.Sub(cmp.Or(r.armed, r.faultAt))}
-	return inspection.Entry{Key: key, Drop: d, At: s.store.CaptureTime(at)}
+	gap.At = s.store.CaptureTime(inspection.Capture{Received: r.faultAt, Age: r.faultAt.Sub(cmp.Or(r.armed, r.faultAt))})
+	return gap
 }
 
 // wake is called under mu.
 func (s *Station) wake(runID string) {
 	for c, watched := range s.watchers {
-		if watched == runID {
+		if watched.runID == runID {
 			signal(c)
 		}
 	}
@@ -179,8 +233,8 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// recordFaults returns nil when all faults so far are durable.
-func (s *Station) recordFaults(ctx context.Context) error {
+// recordPending returns nil when all requests and faults so far are durable.
+func (s *Station) recordPending(ctx context.Context) error {
 	select {
 	case s.recording <- struct{}{}:
 		defer func() { <-s.recording }()
@@ -188,24 +242,48 @@ func (s *Station) recordFaults(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	s.mu.Lock()
-	gaps := slices.Clone(s.gaps)
+	pending := slices.Clone(s.pending)
 	s.mu.Unlock()
-	if len(gaps) == 0 {
-		return nil
-	}
-	if err := s.recorder.Commit(ctx, gaps); err != nil {
-		return fmt.Errorf("record %d arming faults of %s: %w", len(gaps), s.name, err)
-	}
-	s.step(func(time.Time) {
-		s.gaps = s.gaps[len(gaps):]
-		for _, e := range gaps {
-			s.wake(e.Drop.RunID)
+	for batch := range slices.Chunk(pending, recordBatch) {
+		if err := s.recorder.Commit(ctx, batch); err != nil {
+			s.step(func(time.Time) {
+				if slices.ContainsFunc(s.seq.waiting, func(r *request) bool { return !r.recorded }) {
+					s.seq.delayWaiting("the node cannot record: " + err.Error())
+				}
+			})
+			return fmt.Errorf("record %d requests and faults of %s: %w", len(pending), s.name, err)
 		}
-	})
-	for _, e := range gaps {
-		s.log.Warn("arming fault: the part may not pass", "serial", e.Drop.Serial, "run_id", e.Drop.RunID, "why", e.Drop.Detail)
+		s.step(func(now time.Time) {
+			s.pending = s.pending[len(batch):]
+			for _, e := range batch {
+				s.committed(e)
+			}
+			s.seq.advance(now)
+			signal(s.retime)
+		})
+		for _, e := range batch {
+			if d := e.Drop; d != nil {
+				s.log.Warn("arming fault: the part may not pass", "serial", d.Serial, "run_id", d.RunID, "why", d.Detail)
+			}
+		}
 	}
 	return nil
+}
+
+// committed is called under mu.
+func (s *Station) committed(e inspection.Entry) {
+	if e.Drop != nil {
+		s.wake(e.Drop.RunID)
+		return
+	}
+	for _, r := range s.seq.waiting {
+		r.recorded = r.recorded || r.runID == e.Request.RunID
+	}
+	for c, watched := range s.watchers { // an earlier OK of this serial ends here
+		if watched.serial != "" && watched.serial == e.Request.Serial {
+			signal(c)
+		}
+	}
 }
 
 func (s *Station) keepRecording(ctx context.Context) {
@@ -217,9 +295,9 @@ func (s *Station) keepRecording(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		err := inspection.Guard(func() error { return s.recordFaults(ctx) })
+		err := inspection.Guard(func() error { return s.recordPending(ctx) })
 		if err != nil && retry == nil && ctx.Err() == nil {
-			s.log.Error("arming faults cannot be recorded; retrying", "error", err)
+			s.log.Error("requests cannot be recorded, so the station is not armed; retrying", "error", err)
 		}
 		if retry = nil; err != nil {
 			retry = time.After(recheckEvery)

@@ -42,7 +42,7 @@ func (l line) watch(r *arming.Request) func() inspection.ArmState {
 
 func (l line) arm(serial string) func() inspection.ArmState {
 	time.Sleep(10 * time.Millisecond)
-	r, err := l.Station.Arm(serial, 0)
+	r, err := l.Station.Arm(inspection.ArmRequest{Serial: serial})
 	l.must(err)
 	time.Sleep(10 * time.Millisecond)
 	return l.watch(r)
@@ -114,6 +114,7 @@ func TestASerialThatComesAgainDoesNotPassOnItsOldRun(t *testing.T) {
 		l.want(first(), undetermined)
 		l.wantStored("A", undetermined)
 		third := l.arm("A")
+		time.Sleep(5 * time.Second) // the missing image may only be late
 		l.Trigger(pass)
 		l.want(third(), pass)
 		l.wantStored("A", pass)
@@ -249,8 +250,9 @@ func TestTheInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
 	onLine(t, func(l line) {
 		arm := func(serial string) {
 			time.Sleep(time.Second)
-			_, err := l.Station.Arm(serial, 0)
+			_, err := l.Station.Arm(inspection.ArmRequest{Serial: serial})
 			l.must(err)
+			synctest.Wait()
 		}
 		arm("A")
 		l.Trigger(pass)
@@ -306,5 +308,132 @@ func TestAnOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 		l.want(a(), undetermined)
 		l.Decide(id, inspection.JudgedBad)
 		l.want(a(), fail)
+	})
+}
+
+// mayPass asks the store alone, as another node does.
+func (l line) mayPass(serial string) bool {
+	l.t.Helper()
+	synctest.Wait()
+	p, err := l.LatestRun(l.t.Context(), "l", "s", serial)
+	l.must(err)
+	return inspection.MayPass(&p, inspection.InterlockTerms{}).Yes
+}
+
+func TestAnArmedRequestOutlivesItsNode(t *testing.T) {
+	onLine(t, func(l line) {
+		l.arm("A")
+		l.Trigger(pass)
+		if again := l.arm("A"); again().Phase != inspection.ArmArmed || l.mayPass("A") {
+			l.t.Fatalf("the request is %+v, and the store passes A: %t", again(), l.mayPass("A"))
+		}
+		l.Restart(5 * time.Second)
+		l.wantStopped("A")
+		time.Sleep(time.Minute)
+		_, err := l.CloseParts(l.t.Context())
+		l.must(err)
+		l.wantStored("A", undetermined)
+		third := l.arm("A")
+		l.Trigger(pass)
+		l.want(third(), pass)
+	})
+}
+
+func TestARequestThatAKillLeftOpenYieldsToTheNextInspection(t *testing.T) {
+	onLine(t, func(l line) {
+		l.arm("A")
+		l.Restart(5 * time.Second)
+		again := l.arm("A")
+		l.Trigger(pass)
+		l.want(again(), pass)
+		time.Sleep(time.Minute)
+		_, err := l.CloseParts(l.t.Context())
+		l.must(err)
+		l.want(again(), pass)
+		page, err := l.ListParts(l.t.Context(), inspection.PartQuery{Serial: "A"})
+		if l.must(err); len(page.Parts) != 2 || !l.mayPass("A") {
+			l.t.Errorf("A has %d runs and passes: %t; want one run for each request, and a pass", len(page.Parts), l.mayPass("A"))
+		}
+	})
+}
+
+func TestARequestThatCannotBeRecordedIsNeverArmed(t *testing.T) {
+	onLine(t, func(l line) {
+		l.arm("A")
+		l.Trigger(pass)
+		l.arm("B")
+		l.Trigger(pass)
+		l.DiskFull.Store(true)
+		a := l.arm("A")
+		time.Sleep(time.Second)
+		if a().Phase != inspection.ArmWaiting {
+			l.t.Fatalf("got %+v with a full disk", a())
+		}
+		l.wantStopped("A")
+		l.DiskFull.Store(false)
+		time.Sleep(time.Second) // its part has gone by
+		l.want(a(), undetermined)
+		l.wantStored("A", undetermined)
+		c := l.arm("C")
+		l.Trigger(pass)
+		l.want(c(), pass)
+	})
+}
+
+func TestAnExpiredOrWithdrawnRequestLeavesItsSerialUndetermined(t *testing.T) {
+	onLine(t, func(l line) {
+		for _, serial := range []string{"expires", "withdrawn"} {
+			l.arm(serial)
+			l.Trigger(pass)
+		}
+		l.arm("missed")
+		l.must(l.Station.Withdraw(l.arm("withdrawn")().RunID))
+		l.wantStored("withdrawn", undetermined)
+		expires := l.arm("expires")
+		time.Sleep(11 * time.Second)
+		l.want(expires(), undetermined)
+		l.wantStored("expires", undetermined)
+		if err := l.Station.Withdraw("arm-unknown"); !errors.Is(err, inspection.ErrNotFound) {
+			l.t.Errorf("got %v, want ErrNotFound", err)
+		}
+	})
+}
+
+func TestOnlyAnExposureAfterTheNextRequestIsAFault(t *testing.T) {
+	for name, c := range map[string]struct {
+		exposure time.Duration
+		want     inspection.Verdict
+	}{
+		"exposed after it":          {time.Millisecond, undetermined},
+		"long exposure from before": {450 * time.Millisecond, pass},
+		"a file":                    {0, pass},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onLine(t, func(l line) {
+				a := l.arm("A")
+				l.arm("B")
+				time.Sleep(400 * time.Millisecond)
+				job := l.Capture()
+				job.Frame.Exposure = c.exposure
+				l.must(l.Deliver(job, pass))
+				l.want(a(), c.want)
+			})
+		})
+	}
+}
+
+func TestARequestIsNotDisplacedWhileItIsBeingRecorded(t *testing.T) {
+	onLine(t, func(l line) {
+		var states []func() inspection.ArmState
+		for _, serial := range []string{"A", "B"} {
+			r, err := l.Station.Arm(inspection.ArmRequest{Serial: serial})
+			l.must(err)
+			states = append(states, l.watch(r))
+		}
+		for _, state := range states {
+			time.Sleep(time.Millisecond)
+			l.Trigger(pass)
+			l.want(state(), pass)
+		}
 	})
 }

@@ -37,6 +37,7 @@ type Store interface {
 	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
+	IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	CaptureTime(c inspection.Capture) inspection.CaptureTime
 }
@@ -65,7 +66,7 @@ func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prome
 			faults: faults.WithLabelValues(name.Line, name.Station),
 			retime: make(chan struct{}, 1), record: make(chan struct{}, 1), recording: make(chan struct{}, 1),
 			seq:  sequencer{timeout: cfg.Timeout, settle: cfg.Settle, started: time.Now()},
-			seen: map[inspection.FrameKey]*assignment{}, watchers: map[chan struct{}]string{},
+			seen: map[inspection.FrameKey]*assignment{}, watchers: map[chan struct{}]*request{},
 			inFlight: map[*request]int{},
 		}
 	}
@@ -80,7 +81,7 @@ func (s *Stations) Station(line, station string) *Station {
 	return s.all[Name{line, station}]
 }
 
-// Run times requests out, records faults and follows changes of parts, until ctx ends.
+// Run times requests out, records them and their faults, and follows changes of parts, until ctx ends.
 func (s *Stations) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	for _, st := range s.all {
@@ -95,13 +96,13 @@ func (s *Stations) Run(ctx context.Context) {
 func (s *Stations) Close(ctx context.Context) (err error) {
 	for _, st := range s.all {
 		st.step(func(now time.Time) {
-			for _, r := range [...]*request{st.seq.waiting, st.seq.open} {
+			for _, r := range append(slices.Clone(st.seq.waiting), st.seq.open) {
 				if r != nil {
 					st.seq.cancel(r, "the node stopped before all images had arrived: inspect the part again", now)
 				}
 			}
 		})
-		err = errors.Join(err, st.recordFaults(ctx))
+		err = errors.Join(err, st.recordPending(ctx))
 	}
 	return err
 }

@@ -164,11 +164,11 @@ arming:
   # Armed stations, each as LINE/STATION, besides those under plc. There a frame without a run id belongs to the
   # armed request, and is UNDETERMINED without one. List them on every node of a cluster.
   stations: []
-  # How long a request waits for its images after it is armed. The next request is UNDETERMINED too if it comes
-  # within this time after a missing or extra image.
+  # How long a request waits for its images after it is armed. Give more than the time from armed to the last
+  # image's arrival, and on a moving belt less than the cycle time.
   timeout: 5s
-  # How long no image must arrive after a fault, before the next request is armed; after a timeout, that timeout
-  # is added. Give more than the time from armed to the image's arrival.
+  # How long no image must arrive after a fault, before a request is armed again; after a timeout, that timeout
+  # is added. A request that is made meanwhile expires unarmed. The same limits apply as for timeout.
   settle: 1s
 
 # Modbus TCP and text interfaces for PLCs.

@@ -145,6 +145,9 @@ type Frame struct {
 	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node
 	// checks it against the recipe, and does not record it.
 	Segments uint32 `json:"-"`
+	// Exposure is the exposure time of an image whose Age counts from the end of that exposure. 0: Age may count from
+	// a later moment, such as the arrival of a file. It is not recorded.
+	Exposure time.Duration `json:"-"`
 }
 
 // ReferenceKey returns the key of the template to compare with.

@@ -173,8 +173,9 @@ type Entry struct {
 	Judgement    *Judgement
 	Announcement *Announcement
 	Drop         *Drop
-	Simulated    bool     // classifies an entry that arrives before its frame
-	Part         PartSpec // of the frame's recipe
+	Request      *OpenRequest `json:",omitempty"`
+	Simulated    bool         // classifies an entry that arrives before its frame
+	Part         PartSpec     // of the frame's recipe
 }
 
 // Answer is what goes back to the camera for one frame.

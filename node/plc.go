@@ -15,8 +15,8 @@ import (
 // ArmingConfig configures the stations at which a line controller announces each part.
 type ArmingConfig struct {
 	Stations []string      `koanf:"stations" doc:"Armed stations, each as LINE/STATION, besides those under plc. There a frame without a run id belongs to the armed request, and is UNDETERMINED without one. List them on every node of a cluster."`
-	Timeout  time.Duration `koanf:"timeout" doc:"How long a request waits for its images after it is armed. The next request is UNDETERMINED too if it comes within this time after a missing or extra image."`
-	Settle   time.Duration `koanf:"settle" doc:"How long no image must arrive after a fault, before the next request is armed; after a timeout, that timeout is added. Give more than the time from armed to the image's arrival."`
+	Timeout  time.Duration `koanf:"timeout" doc:"How long a request waits for its images after it is armed. Give more than the time from armed to the last image's arrival, and on a moving belt less than the cycle time."`
+	Settle   time.Duration `koanf:"settle" doc:"How long no image must arrive after a fault, before a request is armed again; after a timeout, that timeout is added. A request that is made meanwhile expires unarmed. The same limits apply as for timeout."`
 }
 
 // PLCConfig configures the PLC interfaces.

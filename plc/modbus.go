@@ -27,7 +27,7 @@ func (s *Server) listenModbus() error {
 		return nil
 	}
 	for id, cfg := range s.cfg.Units {
-		u := &unit{server: s, station: cfg.Station, cancel: map[*part]func(){}}
+		u := &unit{server: s, station: cfg.Station, requests: map[*part]watchedRequest{}}
 		u.registers.format = cfg.Format
 		s.units[id] = u
 	}
@@ -114,9 +114,16 @@ type unit struct {
 
 	mu               sync.Mutex
 	registers        registers
-	cancel           map[*part]func() // of the requests in the slots
+	requests         map[*part]watchedRequest // of the slots
+	numbered         bool                     // the request number was written since the node started
 	writer           netip.Addr
 	wrote, heartbeat time.Time
+}
+
+// watchedRequest is the request of a slot. stop ends the updates of that slot.
+type watchedRequest struct {
+	*arming.Request
+	stop context.CancelFunc
 }
 
 func (u *unit) subject() string { return "PLC of " + u.station.Name().String() }
@@ -144,42 +151,61 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 		u.registers.serialKnown = false
 	}
 	u.writer, u.wrote = host, time.Now()
-	heartbeat := u.registers.holding[HoldingHeartbeat]
+	before := u.registers.holding
 	p := u.registers.write(address, values)
-	if u.registers.holding[HoldingHeartbeat] != heartbeat {
+	after := u.registers.holding
+	if after[HoldingHeartbeat] != before[HoldingHeartbeat] {
 		u.heartbeat = u.wrote
 	}
-	for old, cancel := range u.cancel {
+	for old, request := range u.requests {
 		if !u.registers.holds(old) {
-			cancel()
-			delete(u.cancel, old)
+			request.stop()
+			request.Cancel()
+			delete(u.requests, old)
 		}
 	}
-	if p == nil {
-		return nil
+	if p != nil {
+		u.arm(p)
+		if text := cmp.Or(p.misuse, p.warning); text != "" {
+			problem = fmt.Sprintf("request %d: %s", p.number, text)
+		}
 	}
-	u.arm(p)
-	if text := cmp.Or(p.misuse, p.warning); text != "" {
-		problem = fmt.Sprintf("request %d: %s", p.number, text)
+	u.numbered = u.numbered || address <= HoldingRequest && address+len(values) > HoldingRequest
+	// Only a change counts: a cyclic write still holds the number when it is used again.
+	if number := after[HoldingWithdraw]; number != before[HoldingWithdraw] {
+		if request, found := u.requests[u.registers.numbered(number)]; found {
+			request.Withdraw()
+		}
 	}
 	return nil
 }
 
+// submit makes the request of a part. It is called under mu.
+func (u *unit) submit(p *part) (*arming.Request, error) {
+	ask := inspection.ArmRequest{Serial: p.serial, Number: p.number}
+	if inspection.ValidName("serial", ask.Serial) != nil { // the part still comes, and its image must not go to a neighbour
+		ask.Serial = ""
+	}
+	if !u.numbered {
+		// Where the store cannot tell, it counts as new: at worst that is a missed trigger.
+		if repeats, err := u.station.Repeats(u.server.ctx, ask); err == nil && repeats {
+			return nil, errors.New("it was made before the node started, and is not armed again: go on with the next number")
+		}
+	}
+	return u.station.Arm(ask)
+}
+
 // arm submits a request and keeps its slot current. It is called under mu.
 func (u *unit) arm(p *part) {
-	request, err := u.station.Arm(p.serial, 0)
-	if errors.Is(err, inspection.ErrInvalid) { // the part still comes, and its image must not go to a neighbour
-		request, err = u.station.Arm("", 0)
-	}
+	request, err := u.submit(p)
 	undetermined := inspection.ArmState{Phase: inspection.ArmDecided}
 	if err != nil {
 		p.misuse = err.Error()
 		u.registers.update(p, undetermined, false)
 		return
 	}
-	u.registers.update(p, inspection.ArmState{}, request.Armed())
 	ctx, stop := context.WithCancel(u.server.ctx)
-	u.cancel[p] = func() { stop(); request.Cancel() }
+	u.requests[p] = watchedRequest{request, stop}
 	update := func(state inspection.ArmState) {
 		u.mu.Lock()
 		defer u.mu.Unlock()

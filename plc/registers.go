@@ -11,7 +11,8 @@ const (
 	HoldingSerial    = 0 // 32 registers
 	HoldingRequest   = 32
 	HoldingHeartbeat = 33
-	HoldingCount     = 34
+	HoldingWithdraw  = 34
+	HoldingCount     = 35
 )
 
 const serialRegisters = HoldingRequest - HoldingSerial
@@ -122,6 +123,14 @@ func (r *registers) replace(slot int, p *part) {
 		r.update(old, inspection.ArmState{Phase: inspection.ArmDecided}, false)
 	}
 	r.slots[slot] = p
+}
+
+// numbered returns the request with a number, or nil if no slot has it.
+func (r *registers) numbered(number uint16) *part {
+	if p := r.slots[number%Slots]; p != nil && p.number == number {
+		return p
+	}
+	return nil
 }
 
 // holds reports whether a request still has its slot.

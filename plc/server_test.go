@@ -41,13 +41,18 @@ type fixture struct {
 
 func start(t *testing.T, allow string, templates Templates) *fixture {
 	t.Helper()
+	return serve(t, armingtest.New(t), allow, templates)
+}
+
+func serve(t *testing.T, line *armingtest.Line, allow string, templates Templates) *fixture {
+	t.Helper()
 	free := func() string {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
 		defer l.Close()
 		return l.Addr().String()
 	}
-	f := &fixture{Line: armingtest.New(t), t: t}
+	f := &fixture{Line: line, t: t}
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)
 	for try := 0; f.server == nil && try < 10; try++ { // another test may take a port first
@@ -116,7 +121,7 @@ func TestRegisterMap(t *testing.T) {
 
 	_, coil := f.modbus.ReadCoil(0)
 	_, input := f.modbus.ReadRegisters(47, 2, modbus.INPUT_REGISTER)
-	holding := f.modbus.WriteRegister(34, 1)
+	holding := f.modbus.WriteRegister(35, 1)
 	must(t, f.modbus.SetUnitId(2))
 	got := []error{coil, input, holding, f.modbus.WriteRegister(0, 1)}
 	want := []error{modbus.ErrIllegalFunction, modbus.ErrIllegalDataAddress, modbus.ErrIllegalDataAddress, modbus.ErrGWTargetFailedToRespond}
@@ -136,6 +141,7 @@ func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	}
 	u.wrote, u.heartbeat = time.Now().Add(-silence), u.heartbeat.Add(-silence)
 	must(t, u.write(second, HoldingRequest, []uint16{1}))
+	f.await(InputArmed, 1)
 	f.Trigger(inspection.Pass)
 	f.await(20, 1, 0, FlagNG|FlagError) // the serial was the first one's
 	if got := strings.Join(f.server.Warnings(), "\n"); !strings.Contains(got, "heartbeat") || !strings.Contains(got, "no serial") {
@@ -221,4 +227,48 @@ func TestAWebPageCannotArmAStation(t *testing.T) {
 	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
 		t.Error("the text port serves an HTTP request")
 	}
+}
+
+func TestAPLCWithdrawsARequestByItsNumber(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	must(t, f.modbus.WriteRegisters(0, append(block("A", 1), 0, 2)))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	must(t, f.modbus.WriteRegisters(0, append(block("B", 2), 0, 2))) // an earlier request 2 was withdrawn
+	f.await(InputArmed, 2)
+	f.Trigger(inspection.Pass)
+	f.await(20, 1, 1, FlagOK, 0, 2, 1, FlagOK, 0)
+	must(t, f.modbus.WriteRegister(34, 1))
+	f.await(20, 1, 0, FlagNG|FlagError, 0, 2, 1, FlagOK, 0)
+}
+
+func TestAPLCWithdrawsARequestByText(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	say, _ := f.dial()
+	say("WITHDRAW A\nTRIG A\n", "ERROR this node has no request", "ARMED A\r\n")
+	say("TRIG B\nWITHDRAW B\nASK A\n", "NG A ")
+	f.Trigger(inspection.Pass)
+	say("", "RESULT A PASS\r\n", "RESULT B UNDETERMINED\r\n")
+}
+
+func TestACyclicWriteAfterARestartIsNoNewRequest(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	must(t, f.modbus.WriteRegisters(0, block("A", 1)))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	f.await(20, 1, 1, FlagOK)
+
+	must(t, f.server.Close())
+	f.Restart(time.Hour)
+	f = serve(t, f.Line, "127.0.0.1", DefaultTemplates())
+	for range 2 {
+		must(t, f.modbus.WriteRegisters(0, block("A", 1)))
+	}
+	f.await(20, 1, 0, FlagNG|FlagError)
+	must(t, f.modbus.WriteRegisters(0, block("B", 2)))
+	f.await(InputArmed, 2)
+	f.Trigger(inspection.Pass)
+	f.await(24, 2, 1, FlagOK)
+	say, _ := f.dial()
+	say("ASK A\n", "OK A\r\n")
 }

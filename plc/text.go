@@ -57,6 +57,10 @@ func (c *session) serve(ctx context.Context) {
 		switch verb {
 		case "TRIG":
 			err = c.trigger(ctx, serial)
+		case "WITHDRAW": // the request's RESULT is its answer
+			if !c.station.WithdrawSerial(serial) {
+				err = errors.New("this node has no request with that serial: withdraw only after TRIG")
+			}
 		case "ASK":
 			c.ask(ctx, serial)
 		}
@@ -87,8 +91,8 @@ func splitLines(data []byte, _ bool) (advance int, line []byte, _ error) {
 func parseCommand(line string) (verb, serial string, _ error) {
 	verb, serial, _ = strings.Cut(strings.Trim(line, " \x00"), " ") // PLCs pad fixed-size buffers
 	verb, serial = strings.ToUpper(verb), inspection.CleanName(serial)
-	if verb != "" && verb != "TRIG" && (verb != "ASK" || serial == "") {
-		return "", "", errors.New("unknown command: send TRIG <serial> or ASK <serial>")
+	if verb != "" && verb != "TRIG" && verb != "WITHDRAW" && (verb != "ASK" || serial == "") {
+		return "", "", errors.New("unknown command: send TRIG <serial>, WITHDRAW <serial> or ASK <serial>")
 	}
 	if err := inspection.ValidName("serial", serial); err != nil {
 		return "", "", err
@@ -108,7 +112,7 @@ func (c *session) send(template string, pairs ...string) {
 
 // trigger sends exactly one result per request, in the order of the requests.
 func (c *session) trigger(ctx context.Context, serial string) error {
-	request, err := c.station.Arm(serial, 0)
+	request, err := c.station.Arm(inspection.ArmRequest{Serial: serial})
 	if err != nil {
 		return err
 	}

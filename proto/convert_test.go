@@ -155,6 +155,7 @@ func TestRoundTrips(t *testing.T) {
 		roundTrip(t, func(r *inspection.Result) {
 			i := &r.Image
 			r.Frame.Segments, r.Frame.Age, r.Frame.Capture = 0, 0, inspection.Capture{}
+			r.Frame.Exposure = 0
 			i.Ref, i.Node = "", ""
 			r.Frame.Image = inspection.Image{Format: i.Format, PixelFormat: i.PixelFormat, Width: i.Width, Height: i.Height, Stride: i.Stride}
 		}, func(r inspection.Result) inspection.Result { return proto.ToResult(wire(proto.FromResult(r))) })

@@ -42,6 +42,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Budget:      FromDuration(f.Budget),
 		Simulated:   f.Simulated,
 		Segments:    f.Segments,
+		Exposure:    FromDuration(f.Exposure),
 		Format:      FromImageFormat(f.Image.Format),
 		PixelFormat: uint32(f.Image.PixelFormat),
 		Width:       fromSize(f.Image.Width),
@@ -71,6 +72,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		Budget:     toBudget(h.GetBudget()),
 		Simulated:  h.GetSimulated(),
 		Segments:   h.GetSegments(),
+		Exposure:   ToDuration(h.GetExposure()),
 		Image: inspection.Image{
 			Format:      ToImageFormat(h.GetFormat()),
 			PixelFormat: inspection.PixelFormat(h.GetPixelFormat()),

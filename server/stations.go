@@ -25,7 +25,7 @@ func (g *stationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 	request, err := g.srv.arm(ctx, inspection.ArmRequest{
 		Line: inspection.CleanName(r.GetLine()), Station: inspection.CleanName(r.GetStation()),
 		Serial: r.GetSerial(), Timeout: proto.ToDuration(r.GetTimeout()),
-	}, r.GetRunId())
+	}, r.GetRunId(), r.GetWithdraw())
 	if err != nil {
 		return g.srv.fail(ctx, "Arm", err)
 	}
@@ -50,7 +50,7 @@ func (g *stationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 	return g.srv.fail(ctx, "Arm", ctx.Err())
 }
 
-func (s *Server) arm(ctx context.Context, r inspection.ArmRequest, runID string) (*arming.Request, error) {
+func (s *Server) arm(ctx context.Context, r inspection.ArmRequest, runID string, withdraw bool) (*arming.Request, error) {
 	if _, err := allowedLines(ctx, []string{r.Line}); err != nil {
 		return nil, err
 	}
@@ -58,10 +58,14 @@ func (s *Server) arm(ctx context.Context, r inspection.ArmRequest, runID string)
 	switch {
 	case station == nil:
 		return nil, fmt.Errorf("%w: %q is not an armed station: add it to the node's arming.stations", inspection.ErrRefused, r.Line+"/"+r.Station)
+	case withdraw && runID == "":
+		return nil, fmt.Errorf("%w: withdraw needs a run_id: give that of the request", inspection.ErrInvalid)
+	case withdraw:
+		return station.Follow(runID), station.Withdraw(runID)
 	case runID != "":
 		return station.Follow(runID), inspection.ValidName("run_id", runID)
 	}
-	return station.Arm(r.Serial, r.Timeout)
+	return station.Arm(r)
 }
 
 // station returns the camera's station if it is an armed one, else nil.

@@ -31,18 +31,20 @@ func prepare(entries []inspection.Entry) ([]item, error) {
 func prepareOne(e *inspection.Entry) (item, error) {
 	it := item{Entry: e, id: e.Key.ID()}
 	set := 0
-	for _, is := range [...]bool{e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Drop != nil} {
+	for _, is := range [...]bool{e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Drop != nil, e.Request != nil} {
 		if is {
 			set++
 		}
 	}
 	switch {
 	case set != 1:
-		return it, fmt.Errorf("%w: an entry carries a frame with its judgement, or a judgement, an announcement or a drop alone; this one has %d of them", inspection.ErrInvalid, set)
+		return it, fmt.Errorf("%w: an entry carries a frame with its judgement, or a judgement, an announcement, a drop or a request alone; this one has %d of them", inspection.ErrInvalid, set)
 	case e.Frame != nil && e.Judgement == nil:
 		return it, fmt.Errorf("%w: a frame without a judgement: a result begins with one", inspection.ErrInvalid)
 	case e.Drop != nil:
 		return it, e.Drop.Validate()
+	case e.Request != nil:
+		return it, e.Request.Validate()
 	}
 	if err := e.Key.Validate(); err != nil {
 		return it, err

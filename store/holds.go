@@ -21,6 +21,8 @@ func refusedEntry(e inspection.Entry, err error) hold {
 		h.serial = e.Frame.Serial
 	} else if e.Drop != nil {
 		h.serial = e.Drop.Serial
+	} else if e.Request != nil {
+		h.serial = e.Request.Serial
 	}
 	return h
 }

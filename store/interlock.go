@@ -93,5 +93,7 @@ func (s *Store) readRun(ctx context.Context, q querier, line, station, serial, t
 	}, func(q querier) (err error) {
 		p.ClockSet, err = clockSetSince(ctx, q, p.n)
 		return err
+	}, func(q querier) error {
+		return doubtRequested(ctx, q, &p.Part)
 	}, func(q querier) error { return holdImported(ctx, q, &p.Part) }, func(q querier) error { return p.readResults(ctx, q) })
 }

@@ -261,3 +261,45 @@ func TestJournalShipsALateVerdictOnASecondCopy(t *testing.T) {
 	a.commit(first, second, late)
 	a.answers("A", "SN", "FAIL")
 }
+
+func requestAt(station, serial, id string) inspection.Entry {
+	r := inspection.OpenRequest{
+		ArmRequest: inspection.ArmRequest{Line: "L1", Station: station, Serial: serial, Number: 7},
+		RunID:      inspection.ArmedRunPrefix + id,
+		Lifetime:   time.Hour,
+	}
+	return inspection.Entry{Key: r.Key(), Request: &r}
+}
+
+func TestARequestStopsItsSerialAtEveryNode(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, pgtest.Database(t))
+	b.passesWhenMeasured("B", "SN")
+	request := requestAt("B", "SN", "1")
+	b.commit(request)
+	a.answers("B", "SN", "requested again")
+	if last, err := a.store.IsLastRequest(t.Context(), request.Request.ArmRequest); err != nil || !last {
+		t.Errorf("the other node knows the last request: %t, %v", last, err)
+	}
+	b.passesWhenMeasured("B", "SN")
+
+	// Without the database, a request is accepted only where every interlock doubts the station.
+	b.link.Cut(true)
+	overdue := requestAt("B", "SN", "2")
+	overdue.Request.Lifetime = 0
+	b.commit(overdue)
+	a.answers("B", "SN", "has not reached the database")
+	err := b.journal.Commit(t.Context(), []inspection.Entry{requestAt("A", "SN", "3")})
+	if !errors.Is(err, inspection.ErrNotReady) {
+		t.Errorf("a station whose camera is registered elsewhere: got %v, want ErrNotReady", err)
+	}
+	b.kill()
+	b.start()
+	a.eventually("the request is closed", func() error {
+		_, err := a.store.CloseParts(t.Context())
+		if got := a.ask("B", "SN"); !strings.Contains(got, "UNDETERMINED") {
+			return errors.Join(err, errors.New(got))
+		}
+		return err
+	})
+}

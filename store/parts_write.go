@@ -86,6 +86,9 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspe
 	}
 	isNew, lot := p.n == 0, p.Lot
 	if isNew {
+		if err := t.closeRequest(p.RunID); err != nil {
+			return err
+		}
 		p.n, p.Recipe, p.RecipeRevision = n, recipe.Name, recipe.Revision
 	} else if recipe.Name != p.Recipe && p.OtherRecipe == "" {
 		p.OtherRecipe = recipe.Name
@@ -244,8 +247,12 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 // closeBatch is how many parts are closed in one transaction, for which frames wait.
 const closeBatch = 200
 
-// CloseParts closes incomplete parts whose timeout has passed, and returns their number.
+// CloseParts closes incomplete parts whose timeout has passed, and returns their number. It also closes the
+// requests that a killed node left open.
 func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
+	if err := s.closeOverdueRequests(ctx); err != nil {
+		return 0, fmt.Errorf("store: close requests: %w", err)
+	}
 	for {
 		n, err := s.closeSome(ctx)
 		if err != nil {

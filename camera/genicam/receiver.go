@@ -157,7 +157,12 @@ func (r *receiver) read(buffer object) (shot camera.Shot, err error) {
 	if r.reader != nil {
 		err = r.reader.read(buffer, r.layout.height, &shot)
 	}
-	shot.Due = r.due(buffer, cmp.Or(shot.Chunks.Exposure, r.exposure))
+	exposure := cmp.Or(shot.Chunks.Exposure, r.exposure)
+	var stamped bool
+	shot.Due, stamped = r.due(buffer, exposure)
+	if stamped && !r.cfg.freeRunning() && !r.cfg.software() { // only a wire starts the exposure at once
+		shot.Frame.Exposure = exposure
+	}
 	if r.started.Sub(shot.Due) > time.Second { // left in the camera's memory; a younger one is dated correctly
 		shot.Due = time.Time{}
 		return shot, errStale
@@ -175,14 +180,16 @@ func (r *receiver) unchanged(buffer object) bool {
 	return got == region{r.layout.width, r.layout.height, r.first.x, r.first.y} && arv.PixelFormat(buffer) == r.layout.code
 }
 
-func (r *receiver) due(buffer object, exposure time.Duration) time.Time {
+// due returns when a frame was complete. stamped says that this is the end of its exposure, by the camera's timestamp.
+func (r *receiver) due(buffer object, exposure time.Duration) (due time.Time, stamped bool) {
 	now := time.Now()
 	if r.lineScan {
-		return now // the timestamp is the first line's, and the belt may have stood still since
+		return now, false // the timestamp is the first line's, and the belt may have stood still since
 	}
 	waited := now.Sub(time.Unix(0, arv.ArrivalTime(buffer))) // by the wall clock, which may step
 	arrived := now.Add(-min(max(waited, 0), now.Sub(r.started)))
-	return r.clock.exposureEnd(arv.CameraTime(buffer), exposure, arrived)
+	due = r.clock.exposureEnd(arv.CameraTime(buffer), exposure, arrived)
+	return due, due.Before(arrived)
 }
 
 // serveTriggers sends one software trigger at a time: a camera ignores a second one without an error.

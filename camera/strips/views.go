@@ -15,6 +15,7 @@ func (s *Source) newShot() camera.Shot {
 	s.parts++
 	shot := camera.Shot{Name: fmt.Sprintf("part %d", s.parts), Due: s.last.Due, Live: s.last.Live, Frame: s.last.Frame}
 	shot.Frame.Encoder = nil
+	shot.Frame.Exposure = 0 // the last strip was exposed long after the part's trigger
 	return shot
 }
 

@@ -93,11 +93,24 @@ func (l *armedLine) plc(command ...any) (in []int) {
 	return in
 }
 
+// request arms the station for number n. A request within arming.settle of a fault expires, and is made again.
 func (l *armedLine) request(n int) {
 	l.t.Helper()
+	l.requestFor(n, fmt.Sprint("SN", n))
+}
+
+func (l *armedLine) requestFor(n int, serial string) {
+	l.t.Helper()
 	l.until("the station is ready", func() bool { return l.plc("read")[1] == 1 })
-	l.plc("request", n, fmt.Sprint("SN", n))
-	l.until("it is armed", func() bool { return l.plc("read")[3] == n })
+	l.plc("request", n, serial)
+	l.until("it is armed", func() bool {
+		in := l.plc("read")
+		if in[3] != n && in[16+n%8*4] == n {
+			l.plc("request", 0, serial)
+			l.plc("request", n, serial)
+		}
+		return in[3] == n
+	})
 }
 
 func (l *armedLine) slot(n int) []int { return l.plc("read")[16+n%8*4:][:4] }
@@ -144,6 +157,7 @@ func TestPLCWithPymodbus(t *testing.T) {
 	}
 	l.mayBeOK[3] = false
 	l.plc("request", 3, "OTHER")
+	l.until("it is armed", func() bool { return l.plc("read")[3] == 3 })
 	l.settled(l.trigger(pass))
 	l.until("the slot says Error", func() bool { return l.slot(3)[2] == 6 })
 	t.Logf("the same number for another serial: slot %v", l.slot(3))
@@ -154,14 +168,20 @@ func TestPLCWithPymodbus(t *testing.T) {
 	l.expect("before an image without a request", 4, undetermined)
 	l.inspect("after it", 5, pass, undetermined)
 	l.inspect("recovered", 6, pass, pass)
+	l.plc("withdraw", 6)
+	l.until("the OK is withdrawn", func() bool { return l.slot(6)[1] != 1 })
+	l.expect("withdrawn", 6, undetermined)
 
-	l.request(7)
+	l.requestFor(7, "SN1")
 	l.must(node.cmd.Process.Signal(syscall.SIGSTOP))
 	spooled := l.trigger(pass)
 	node.kill()
 	l.plc("cut")
 	clear(l.mayBeOK)
 	node = s.start().ready()
+	if code, body := s.get("/v1/interlock?line=line-1&station=aoi&serial=SN1"); code != http.StatusConflict {
+		t.Errorf("a part that was armed again before the kill gets %d %s, want 409", code, body)
+	}
 	l.request(8)
 	l.settled(spooled)
 	t.Logf("node killed between request 7 and its result: slot %v", l.slot(7))
@@ -176,6 +196,10 @@ func TestPLCWithPymodbus(t *testing.T) {
 	clear(l.mayBeOK)
 	s.set = append(s.set, "arming.timeout=100ms") // only now: no image above may depend on the machine's speed
 	s.start().ready()
+	if in := l.plc("request", 9, "SN9"); in[3] != 0 || in[20] != 9 || in[22] != 6 {
+		t.Fatalf("inputs are %v after a cyclic write of the last request, want it unarmed and its slot Error", in)
+	}
+	l.plc("request", 0, "SN9")
 	l.request(9)
 	l.expect("request without an image, old PASS", 9, undetermined)
 	l.settled(l.trigger(pass))
@@ -229,10 +253,15 @@ func TestArmingWhenACameraSendsToAnotherNode(t *testing.T) {
 	other.closeStream(l.camera)
 	l.camera = home.connect()
 	again := l.arm(t.Context(), home, "B", "")
-	again(armed, false)
+	runID = again(armed, false).GetRunId()
 	l.taken++ // not the image that this node saw last
 	l.trigger(inspection.Pass)
 	again(decided, true)
+
+	withdrawal := &assayv1.ArmRequest{Line: "line-1", Station: "aoi", RunId: runID, Withdraw: true}
+	_, err := assayv1.NewStationServiceClient(home.dial()).Arm(t.Context(), withdrawal)
+	l.must(err)
+	again(decided, false)
 
 	stream, err := assayv1.NewStationServiceClient(home.dial()).Arm(t.Context(), &assayv1.ArmRequest{Line: "line-1", Station: "typo"})
 	l.must(err)

@@ -171,7 +171,7 @@ func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.R
 	switch s.GetPhase() {
 	case assayv1.ArmPhase_ARM_PHASE_DECIDED:
 	case assayv1.ArmPhase_ARM_PHASE_WAITING:
-		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "another request has the station: check that nothing else arms it"}, nil
+		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "the station is not armed yet: if this lasts, see assay status"}, nil
 	case assayv1.ArmPhase_ARM_PHASE_ARMED:
 		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "an image is missing: check the cameras, and trigger them"}, nil
 	default:

@@ -144,6 +144,7 @@ class Camera:
         budget: float | None = None,
         age: float = 0.0,
         captured_at: float | None = None,
+        exposure: float = 0.0,
         view: str = "",
         reference: str = "",
         run_id: str = "",
@@ -164,6 +165,8 @@ class Camera:
         with; empty: the view. simulated: a trial, recorded apart from production.
         age: seconds since the image was taken. captured_at: when that was by the camera's own clock, in seconds since 1970,
         such as a file's st_mtime. State one of them for an image that has waited: it must not count as a new measurement.
+        exposure: the exposure time in seconds. State it only if age counts from the end of the exposure: an armed
+        station then detects an image that was triggered after the next request.
 
         It may be called by several threads at once, one for each part on its way. ValueError: `pixels` is wrong.
         RuntimeError: the camera was closed.
@@ -176,6 +179,8 @@ class Camera:
                 product=product, recipe=recipe, encoder=encoder, simulated=simulated,
             )
         )  # fmt: skip
+        if exposure > 0:
+            header.exposure.FromNanoseconds(int(exposure * 1e9))
         taken = captured - age
         if captured_at is None:
             captured_at = time.time() - (time.monotonic() - taken)

@@ -26,7 +26,7 @@ const (
 type ArmPhase int32
 
 const (
-	// An earlier request still has the station.
+	// The request is being recorded, or the station is not free yet.
 	ArmPhase_ARM_PHASE_WAITING ArmPhase = 0
 	// Trigger the camera now.
 	ArmPhase_ARM_PHASE_ARMED ArmPhase = 1
@@ -89,7 +89,9 @@ type ArmRequest struct {
 	// How long the station stays armed for the images, at most 24 hours. Absent: the node's arming.timeout.
 	Timeout *durationpb.Duration `protobuf:"bytes,4,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Follows an earlier request and arms nothing. It works after a restart of the node, and at any node of a cluster.
-	RunId         string `protobuf:"bytes,5,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	RunId string `protobuf:"bytes,5,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	// Withdraws the request that run_id names, even if images have arrived for it, and then follows it.
+	Withdraw      bool `protobuf:"varint,6,opt,name=withdraw,proto3" json:"withdraw,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -157,6 +159,13 @@ func (x *ArmRequest) GetRunId() string {
 		return x.RunId
 	}
 	return ""
+}
+
+func (x *ArmRequest) GetWithdraw() bool {
+	if x != nil {
+		return x.Withdraw
+	}
+	return false
 }
 
 type ArmResponse struct {
@@ -270,14 +279,15 @@ var File_assay_v1_stations_proto protoreflect.FileDescriptor
 
 const file_assay_v1_stations_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/stations.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x9e\x01\n" +
+	"\x17assay/v1/stations.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xba\x01\n" +
 	"\n" +
 	"ArmRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
 	"\x06serial\x18\x03 \x01(\tR\x06serial\x123\n" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12\x15\n" +
-	"\x06run_id\x18\x05 \x01(\tR\x05runId\"\xf1\x01\n" +
+	"\x06run_id\x18\x05 \x01(\tR\x05runId\x12\x1a\n" +
+	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\"\xf1\x01\n" +
 	"\vArmResponse\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12(\n" +
 	"\x05phase\x18\x02 \x01(\x0e2\x12.assay.v1.ArmPhaseR\x05phase\x12\x0e\n" +

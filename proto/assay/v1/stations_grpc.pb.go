@@ -29,11 +29,14 @@ const (
 // Station arming: a line controller announces a part, and the station's next frames without a run id belong to it.
 type StationServiceClient interface {
 	// Makes one request, and sends its state at once and at every change until the caller cancels. Trigger the camera at
-	// ARM_PHASE_ARMED. Cancelling before all views have arrived disarms the station, and the part is UNDETERMINED.
+	// ARM_PHASE_ARMED: the request is recorded by then. Cancelling before all views have arrived withdraws the request.
 	// When the stream breaks, the last state is void.
 	//
-	// FAILED_PRECONDITION: the station is not in the node's arming.stations. A new request displaces one that still
-	// waits.
+	// A request that waits through a fault of the station expires unarmed, and a new request displaces one that still
+	// waits. An expired, displaced or withdrawn request leaves its part UNDETERMINED.
+	//
+	// FAILED_PRECONDITION: the station is not in the node's arming.stations. NOT_FOUND: withdraw names a request that
+	// this node has not made since it started.
 	Arm(ctx context.Context, in *ArmRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ArmResponse], error)
 }
 
@@ -71,11 +74,14 @@ type StationService_ArmClient = grpc.ServerStreamingClient[ArmResponse]
 // Station arming: a line controller announces a part, and the station's next frames without a run id belong to it.
 type StationServiceServer interface {
 	// Makes one request, and sends its state at once and at every change until the caller cancels. Trigger the camera at
-	// ARM_PHASE_ARMED. Cancelling before all views have arrived disarms the station, and the part is UNDETERMINED.
+	// ARM_PHASE_ARMED: the request is recorded by then. Cancelling before all views have arrived withdraws the request.
 	// When the stream breaks, the last state is void.
 	//
-	// FAILED_PRECONDITION: the station is not in the node's arming.stations. A new request displaces one that still
-	// waits.
+	// A request that waits through a fault of the station expires unarmed, and a new request displaces one that still
+	// waits. An expired, displaced or withdrawn request leaves its part UNDETERMINED.
+	//
+	// FAILED_PRECONDITION: the station is not in the node's arming.stations. NOT_FOUND: withdraw names a request that
+	// this node has not made since it started.
 	Arm(*ArmRequest, grpc.ServerStreamingServer[ArmResponse]) error
 	mustEmbedUnimplementedStationServiceServer()
 }
