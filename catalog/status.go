@@ -265,7 +265,7 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 	}
 	if l, ok := loaded[s.Ref]; ok {
 		s.State, s.Provider = modelStates[l.State], l.Device
-		messages := slices.Concat([]string{l.Message}, l.Refused, l.Fallbacks, []string{l.Skips, e.Note})
+		messages := slices.Concat([]string{l.Message}, l.Refused, l.Fallbacks, []string{l.Skips, m.UnseenRim(), e.Note})
 		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool { return text == "" }), "; ")
 		if len(l.BatchSizes) > 0 {
 			s.BatchSizes = l.BatchSizes
@@ -314,7 +314,7 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 		out.Surface = append(out.Surface, profilePoint(q))
 	}
 	for _, r := range p.Plan.Refused {
-		out.Refused = append(out.Refused, fmt.Sprintf("graph %s was not measured, because its answers are not those of the golden set: %s: correct it, or take it out of the manifest", r.Variant, r.Reason))
+		out.Refused = append(out.Refused, fmt.Sprintf("graph %s was not measured, because %s: correct it, or take it out of the manifest", r.Variant, r.Reason))
 	}
 	if p.Plan.Choice.Idle != nil {
 		idle := profilePoint(*p.Plan.Choice.Idle)

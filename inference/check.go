@@ -34,13 +34,7 @@ func Check(r *inspection.Recipe, m *models.Model) error {
 	if floor := m.Manifest.Output.ScoreFloor; r.ReportAt < floor {
 		fail("report_at: %g is below the model's score_floor %g, under which nothing is decoded: raise it, or lower score_floor in a new version of the model", r.ReportAt, floor)
 	}
-	if r.Tiling != (inspection.Tiling{}) {
-		for i, in := range m.Manifest.Inputs {
-			if problem := tileProblem(r.Tiling, in); problem != "" {
-				fail("tiling.size: %s: inputs[%d] of the model takes %d x %d px (resize: %s)", problem, i, in.Width, in.Height, in.Resize)
-			}
-		}
-	}
+	errs = append(errs, checkTiling(r.Tiling, m.Manifest)...)
 	for _, b := range models.Boxes(m.Manifest.Training.Ignore) {
 		if frame := m.Manifest.Training.Frame(); !r.Excludes(frame, b) {
 			fail("regions: the model was taught to ignore [%g, %g] to [%g, %g] in frames of %s, and finds nothing there: "+
@@ -60,6 +54,24 @@ func Check(r *inspection.Recipe, m *models.Model) error {
 		return fmt.Errorf("%w: recipe %s does not fit model %s@%s: %w", inspection.ErrInvalid, r.Name, m.Ref.Name, m.Ref.Version, errors.Join(errs...))
 	}
 	return nil
+}
+
+// checkTiling lists why a model cannot judge an image in such tiles.
+func checkTiling(t inspection.Tiling, m models.Manifest) (errs []error) {
+	if t == (inspection.Tiling{}) {
+		return nil
+	}
+	for i, in := range m.Inputs {
+		if problem := tileProblem(t, in); problem != "" {
+			errs = append(errs, fmt.Errorf("tiling.size: %s: inputs[%d] of the model takes %d x %d px (resize: %s)",
+				problem, i, in.Width, in.Height, in.Resize))
+		}
+	}
+	if m.UnseenRim() != "" {
+		errs = append(errs, errors.New("tiling: the model crops its input, so the rim of each tile would not be "+
+			"inspected: remove tiling, or export the model without a crop"))
+	}
+	return errs
 }
 
 // tileProblem says why an input cannot take tiles of a size, with the remedy; empty where it can.

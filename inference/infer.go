@@ -54,6 +54,7 @@ func (e *Engine) Serve(ctx context.Context, m *models.Model) (*Served, error) {
 // describe runs a sample of zeros, because the shapes that a graph declares need not be the real ones.
 func (s *Served) describe(ctx context.Context, m *models.Model) error {
 	s.Model, s.MaxBatch = m.Ref, slices.Max(m.Manifest.BatchSizes)
+	s.describeClasses(m.Manifest)
 	trial := &tensorTask{}
 	for _, in := range m.Manifest.Inputs {
 		c, h, w := int64(in.Channels()), int64(in.Height), int64(in.Width)
@@ -84,6 +85,25 @@ func (s *Served) describe(ctx context.Context, m *models.Model) error {
 		}
 	}
 	return nil
+}
+
+// describeClasses fills in what a client needs to prepare images and to name what the model finds.
+func (s *Served) describeClasses(m models.Manifest) {
+	s.Task = string(m.Task)
+	if m.Output.Decoder == models.DecoderSegmentation {
+		s.Task = "semantic"
+	}
+	s.Classes = slices.Clone(m.Labels)
+	if at := m.Output.Background; at != nil {
+		s.Classes = slices.Insert(s.Classes, *at, "background")
+	}
+	if m.Output.Binary {
+		s.Classes = s.Classes[1:]
+	}
+	s.Width = m.Inputs[0].Width
+	s.Height = m.Inputs[0].Height
+	s.Channels = m.Inputs[0].Channels()
+	s.EndToEnd = m.Output.Decoder == models.DecoderEnd2End
 }
 
 // listsFindings reports whether outputs have a row for each detection. Other open axes follow from the input's size.

@@ -117,7 +117,7 @@ func (e *Engine) openGood(ctx context.Context, m *models.Model, l *loaded, varia
 	return s, nil
 }
 
-// refusals are the graphs of a model that do not give its golden answers here.
+// refusals are the graphs of a model that do not give its golden answers here, or cannot give scores.
 type refusals struct {
 	list []plan.Refusal
 	err  error // of all of them
@@ -126,10 +126,17 @@ type refusals struct {
 // add reports whether err is such a refusal.
 func (r *refusals) add(variant string, err error) bool {
 	var wrong *wrongAnswers
-	if !errors.As(err, &wrong) {
+	var coarse *models.ScoreStepError
+	switch {
+	case errors.As(err, &wrong):
+		reason := "its answers are not those of the golden set: " + wrong.first()
+		r.list = append(r.list, plan.Refusal{Variant: variant, Reason: reason})
+	case errors.As(err, &coarse):
+		r.list = append(r.list, plan.Refusal{Variant: variant, Reason: coarse.Error()})
+	default:
 		return false
 	}
-	r.list, r.err = append(r.list, plan.Refusal{Variant: variant, Reason: wrong.first()}), errors.Join(r.err, err)
+	r.err = errors.Join(r.err, err)
 	return true
 }
 

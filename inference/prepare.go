@@ -153,8 +153,8 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loaded, error) {
 	state.Message = ""
 	state.State, state.Device, state.Fallbacks, state.BatchSizes = StateReady, l.session.Device(), l.session.Fallbacks(), l.session.BatchSizes()
 	for _, r := range l.refused {
-		state.Refused = append(state.Refused, fmt.Sprintf("graph %s is not used, because its answers are not those of the golden set: %s; %s runs instead: correct %[1]s, or take it out of the manifest", r.Variant, r.Reason, l.graph))
-		e.log.Warn("graph is not used, because its answers are not those of the golden set", "model", m.Ref.Name, "version", m.Ref.Version, "graph", r.Variant, "reason", r.Reason, "instead", l.graph)
+		state.Refused = append(state.Refused, fmt.Sprintf("graph %s is not used, because %s; %s runs instead: correct %[1]s, or take it out of the manifest", r.Variant, r.Reason, l.graph))
+		e.log.Warn("graph is not used", "model", m.Ref.Name, "version", m.Ref.Version, "graph", r.Variant, "reason", r.Reason, "instead", l.graph)
 	}
 	e.loaded[m.Ref.Digest] = l
 	e.log.Info("model is loaded and warm", "model", m.Ref.Name, "version", m.Ref.Version, "device", state.Device, "batch_sizes", state.BatchSizes, "golden_pictures", len(m.Manifest.Golden.Pictures), "took", time.Since(start))

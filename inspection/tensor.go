@@ -36,6 +36,12 @@ type Signature struct {
 	// MaxBatch limits the first axis of the inputs. 0: the outputs cannot be stacked, and that axis is 1.
 	MaxBatch        int
 	Inputs, Outputs []Tensor
+
+	// The rest is for clients that prepare images and decode outputs themselves.
+	Task                    string   // detect, classify, segment (objects with masks), semantic or anomaly
+	Classes                 []string // in the order of the graph's class axis
+	Width, Height, Channels int      // of the first input; px
+	EndToEnd                bool     // the graph lists each object once, and needs no suppression
 }
 
 // Check checks names, types and shapes of inputs in any order, not their data. The error wraps ErrInvalid.

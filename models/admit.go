@@ -153,13 +153,14 @@ func noPictureInput(m *onnx.Model) error {
 	if len(names) == 0 {
 		names = []string{"none"}
 	}
-	return fmt.Errorf("no image input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32 or uint8; the graph's inputs are %s: export the network with its image as input, in float32 (half=False)", shorten(names))
+	return fmt.Errorf("no image input: want one of [N,C,H,W] or [N,H,W,C], or these without N, in float32, float16 or uint8; the graph's inputs are %s: export the network with its image as input, in float32", shorten(names))
 }
 
 // TakesPicture reports whether an input can be filled with an image: it has four axes, or three without a
-// batch, and is float32 or uint8.
+// batch, and is float32, float16 or uint8.
 func TakesPicture(t onnx.Tensor) bool {
-	return (len(t.Shape) == 4 || len(t.Shape) == 3) && (t.Type == string(Float32) || t.Type == string(Uint8))
+	pixels := slices.Contains([]TensorType{Float32, Float16, Uint8}, TensorType(t.Type))
+	return pixels && (len(t.Shape) == 4 || len(t.Shape) == 3)
 }
 
 // shorten lists at most five names.
@@ -173,7 +174,13 @@ func shorten(names []string) string {
 // InfoOf returns what the graph says of itself as Manifest.Check takes it. Shapes that the file leaves out are nil;
 // ONNX Runtime may know more of them once it has loaded the graph.
 func InfoOf(m *onnx.Model) GraphInfo {
-	return GraphInfo{Inputs: infos(m.Inputs), Outputs: infos(m.Outputs), LargestBatch: LargestBatch(m.Metadata), OneScale: OneScale(m)}
+	return GraphInfo{
+		Inputs:       infos(m.Inputs),
+		Outputs:      infos(m.Outputs),
+		LargestBatch: LargestBatch(m.Metadata),
+		OneScale:     OneScale(m),
+		File:         m,
+	}
 }
 
 func infos(ts []onnx.Tensor) []TensorInfo {

@@ -86,10 +86,10 @@ func TestCheckGraphRefuses(t *testing.T) {
 		},
 		{"many", append(imports("", 17), graphOf(1, 4, operator("x", "A"), operator("x", "B"), operator("x", "C"), operator("x", "D"), operator("x", "E"), operator("x", "F"), operator("x", "G"))...), []string{`"x.E", 2 more`}},
 		{"external data", append(imports("", 17), graphOf(1, 4, message(5, message(8, []byte("w")), varint(14, 1)))...), []string{`other files: "w"`, "one file"}},
-		{"half", append(imports("", 17), graphOf(10, 4)...), []string{`no image input`, `"x" float16 [3 3 3 3]`, "half=False"}},
+		{"integers", append(imports("", 17), graphOf(7, 4)...), []string{`no image input`, `"x" int64 [3 3 3 3]`}},
 		{"two axes", append(imports("", 17), graphOf(1, 2)...), []string{`"x" float32 [3 3]`, "with its image as input"}},
 		{"no input", append(imports("", 17), message(7)...), []string{"the graph's inputs are none"}},
-		{"all at once", append(imports("", 27), graphOf(10, 4, operator("x", "A"))...), []string{"opset 27", `"x.A"`, "no image input"}},
+		{"all at once", append(imports("", 27), graphOf(7, 4, operator("x", "A"))...), []string{"opset 27", `"x.A"`, "no image input"}},
 	} {
 		m, err := CheckGraph(c.graph)
 		if !errors.Is(err, inspection.ErrInvalid) || m != nil {

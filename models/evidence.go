@@ -1,8 +1,13 @@
 package models
 
-import "slices"
+import (
+	"slices"
 
-// The decoders of models that give no boxes. H and W are open: a map is spread evenly over the whole input.
+	"github.com/assay-vision/assay/inspection"
+)
+
+// The decoders of models that give no boxes. H and W are open: a map is spread evenly over the whole input, or
+// over Output.MapArea. With Output.Layout NHWC, the class axis of a map is its last.
 const (
 	DecoderClassifier = "classifier" // scores [N,C], see Activation
 	// scores [N,C,H,W] (C+1 with a background class), see Activation; or labels [N,H,W] or [N,1,H,W]
@@ -24,6 +29,9 @@ const (
 	fieldRegionAt      = "output.region_at"
 	fieldMinRegion     = "output.min_region"
 	fieldNormalization = "output.normalization"
+	fieldLayout        = "output.layout"
+	fieldMapArea       = "output.map_area"
+	fieldBinary        = "output.binary"
 )
 
 // Normalization is what anomalib 1 writes into metadata.json beside a graph whose scores are raw. A raw score s becomes
@@ -44,13 +52,22 @@ type Normalization struct {
 func (m Manifest) evidenceAxes(batch, classes Axis) map[string][]Axis {
 	open := func(role string) Axis { return Axis{Size: -1, Field: "output.tensors." + role} }
 	one := func(role string) Axis { return Axis{Size: 1, Field: "output.tensors." + role, Optional: true} }
-	picture := func(role string) []Axis { return []Axis{batch, one(role), open(role), open(role)} }
+	planes := func(role string, channels Axis) []Axis {
+		if m.Output.Layout == NHWC {
+			return []Axis{batch, open(role), open(role), channels}
+		}
+		return []Axis{batch, channels, open(role), open(role)}
+	}
+	picture := func(role string) []Axis { return planes(role, one(role)) }
 	number := func(role string) []Axis { return []Axis{batch, one(role)} }
 	switch m.Output.Decoder {
 	case DecoderClassifier:
+		if m.Output.Binary {
+			classes = Axis{Size: 1, Field: fieldBinary, Optional: true}
+		}
 		return map[string][]Axis{RoleScores: {batch, classes}}
 	case DecoderSegmentation:
-		return map[string][]Axis{RoleScores: {batch, classes, open(RoleScores), open(RoleScores)}, RoleLabels: picture(RoleLabels)}
+		return map[string][]Axis{RoleScores: planes(RoleScores, classes), RoleLabels: picture(RoleLabels)}
 	case DecoderAnomaly:
 		return map[string][]Axis{
 			RoleMap: picture(RoleMap), RoleMask: picture(RoleMask), RoleScore: number(RoleScore), RoleLabel: number(RoleLabel),
@@ -65,9 +82,12 @@ func evidenceLayout(out Output) layout {
 	named := func(role string) bool { return out.Tensors[role] != "" }
 	switch out.Decoder {
 	case DecoderClassifier:
-		return layout{roles: []string{RoleScores}, fields: []string{fieldActivation}}
+		return layout{roles: []string{RoleScores}, fields: []string{fieldActivation, fieldBinary}}
 	case DecoderSegmentation:
-		l := layout{optional: []string{RoleScores, RoleLabels}, fields: []string{fieldBackground, fieldMinRegion}}
+		l := layout{
+			optional: []string{RoleScores, RoleLabels},
+			fields:   []string{fieldBackground, fieldMinRegion, fieldLayout, fieldMapArea},
+		}
 		if named(RoleScores) {
 			l.fields = append(l.fields, fieldActivation, fieldRegionAt)
 		}
@@ -75,7 +95,7 @@ func evidenceLayout(out Output) layout {
 	case DecoderAnomaly:
 		l := layout{optional: []string{RoleMap, RoleScore, RoleLabel, RoleMask}, fields: []string{fieldNormalization}}
 		if named(RoleMap) || named(RoleMask) {
-			l.fields = append(l.fields, fieldMinRegion)
+			l.fields = append(l.fields, fieldMinRegion, fieldLayout, fieldMapArea)
 		}
 		if named(RoleMap) && !named(RoleMask) {
 			l.fields = append(l.fields, fieldRegionAt)
@@ -122,7 +142,8 @@ func (d *document) validateTask(m *Manifest) {
 // output that have an effect.
 func (d *document) validateEvidence(m *Manifest, fields []string) {
 	out := &m.Output
-	for _, f := range []string{fieldRegionAt, fieldMinRegion, fieldNormalization} {
+	own := []string{fieldRegionAt, fieldMinRegion, fieldNormalization, fieldLayout, fieldMapArea, fieldBinary}
+	for _, f := range own {
 		if !slices.Contains(fields, f) && d.given(f) {
 			d.errorf(f, "has no effect with %s and these tensors: remove it", out.Decoder)
 		}
@@ -134,10 +155,7 @@ func (d *document) validateEvidence(m *Manifest, fields []string) {
 		d.errorf("nms", "has no effect with %s: remove it", out.Decoder)
 	}
 	d.validateRoles(m)
-	channels := len(m.Labels)
-	if out.Background != nil {
-		channels++
-	}
+	channels := d.channels(m)
 	if out.Activation == ActivationSoftmax && channels == 1 {
 		d.errorf(fieldActivation, "softmax over one class is always 1: use sigmoid or none, or state the background")
 	}
@@ -145,16 +163,56 @@ func (d *document) validateEvidence(m *Manifest, fields []string) {
 		d.validateRegionAt(out, channels)
 	}
 	if slices.Contains(fields, fieldMinRegion) {
-		if !d.given(fieldMinRegion) {
-			out.MinRegion = 1
-		}
-		if out.MinRegion < 1 {
-			d.errorf(fieldMinRegion, "%d: want 1 px of the map or more", out.MinRegion)
-		}
+		d.validateMaps(m)
 	}
 	if n := out.Normalization; n != nil && slices.Contains(fields, fieldNormalization) {
 		d.validateNormalization(*n, out.Tensors[RoleMap] != "")
 	}
+}
+
+// channels returns the length of the graph's class axis.
+func (d *document) channels(m *Manifest) int {
+	switch {
+	case m.Output.Binary:
+		if len(m.Labels) != 2 {
+			d.errorf("labels", "%d labels: output.binary needs two: what a score of 0 means, then what 1 means",
+				len(m.Labels))
+		}
+		return 1
+	case m.Output.Background != nil:
+		return len(m.Labels) + 1
+	}
+	return len(m.Labels)
+}
+
+// validateMaps checks the fields of outputs that have a value for each pixel.
+func (d *document) validateMaps(m *Manifest) {
+	out := &m.Output
+	if !d.given(fieldMinRegion) {
+		out.MinRegion = 1
+	}
+	if out.MinRegion < 1 {
+		d.errorf(fieldMinRegion, "%d: want 1 px of the map or more", out.MinRegion)
+	}
+	if d.given(fieldLayout) {
+		oneOf(d, fieldLayout, out.Layout, NCHW, NHWC)
+	}
+	if !d.given(fieldMapArea) || len(m.Inputs) == 0 {
+		return
+	}
+	a, in := out.MapArea, m.Inputs[0]
+	within := func(from, to float64, px int) bool { return from >= 0 && from < to && to <= float64(px) }
+	if len(a) != 4 || !within(a[0], a[2], in.Width) || !within(a[1], a[3], in.Height) {
+		d.errorf(fieldMapArea, "%v: want x1, y1, x2, y2 within the input's %dx%d px", a, in.Width, in.Height)
+	}
+}
+
+// MapArea returns what the maps of a parsed manifest show, in px of the first input.
+func (m Manifest) MapArea() inspection.Box {
+	if a := m.Output.MapArea; len(a) == 4 {
+		return inspection.Box{X1: a[0], Y1: a[1], X2: a[2], Y2: a[3]}
+	}
+	return inspection.Box{X2: float64(m.Inputs[0].Width), Y2: float64(m.Inputs[0].Height)}
 }
 
 // validateRoles checks that the roles that may be left out are not left out all, and the labels that an anomaly model

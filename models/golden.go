@@ -51,7 +51,8 @@ type GoldenHeatmap struct {
 // Bounds of a golden set: it is read whenever a version is, and run whenever one is loaded.
 const (
 	maxGoldenPictures = 16
-	maxGoldenFile     = 8 << 20 // bytes
+	// MaxGoldenFile is the most bytes of one of its files.
+	MaxGoldenFile = 8 << 20
 )
 
 // Files returns the paths of all files of the version, within its folder: the graph, the manifest, the variants, and

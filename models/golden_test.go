@@ -92,9 +92,9 @@ func TestTheDigestCoversTheGoldenSet(t *testing.T) {
 	if _, err := m.Graph(); err == nil || !strings.Contains(err.Error(), "changed on disk") {
 		t.Errorf("the image changed: got %v, want an error that says so", err)
 	}
-	fsys["pair/1/golden/a.png"].Data = make([]byte, maxGoldenFile+1)
+	fsys["pair/1/golden/a.png"].Data = make([]byte, MaxGoldenFile+1)
 	if _, err := open(t, Root{"here", fsys}).Get("pair", ""); err == nil || !strings.Contains(err.Error(), "more than the 8388608") {
-		t.Errorf("an image of %d bytes: got %v, want a refusal", maxGoldenFile+1, err)
+		t.Errorf("an image of %d bytes: got %v, want a refusal", MaxGoldenFile+1, err)
 	}
 	delete(fsys, "pair/1/golden/a.png")
 	if _, err := open(t, Root{"here", fsys}).Get("pair", ""); err == nil || !strings.Contains(err.Error(), "a.png") {

@@ -28,6 +28,8 @@ type GraphInfo struct {
 	Outputs      []TensorInfo
 	LargestBatch int  // that the graph answers, whatever its shapes say, as LargestBatch returns it; 0: any
 	OneScale     bool // of all images of a batch, as OneScale returns it
+	// File is what the graph's file says of its operators. nil: they are not compared with the manifest.
+	File *onnx.Model
 }
 
 // openBatch reports whether an input takes batches of any size. One that takes a batch of 1 alone is run for each
@@ -61,7 +63,7 @@ func OneScale(m *onnx.Model) bool {
 func (m Manifest) Check(g GraphInfo) error {
 	var c comparison
 	for i, in := range m.Inputs {
-		c.input(m, fmt.Sprintf("inputs[%d]", i), in, g.Inputs)
+		c.input(m, fmt.Sprintf("inputs[%d]", i), in, g)
 	}
 	for i, k := range m.Constants {
 		c.constant(m, fmt.Sprintf("constants[%d]", i), k, g.Inputs)
@@ -76,6 +78,7 @@ func (m Manifest) Check(g GraphInfo) error {
 		c.output(m, role, axes[role], g.Outputs)
 	}
 	c.masks(m, g.Outputs)
+	c.operators(m, g.File)
 	for _, size := range m.BatchSizes {
 		if g.LargestBatch > 0 && size > g.LargestBatch && g.openBatch() {
 			c.differ("batch_sizes", "%d: the graph was exported with nms=True for a batch of %d and finds nothing in the images beyond: remove %d, or export with batch=%d", size, g.LargestBatch, size, size)
@@ -124,10 +127,16 @@ func (c *comparison) inputType(field string, want TensorType, t TensorInfo) {
 	}
 }
 
-func (c *comparison) input(m Manifest, field string, in Input, all []TensorInfo) {
-	t, ok := c.tensor(field+".name", "input", in.Name, all)
+func (c *comparison) input(m Manifest, field string, in Input, g GraphInfo) {
+	t, ok := c.tensor(field+".name", "input", in.Name, g.Inputs)
 	if !ok {
 		return
+	}
+	if t.Type == string(Float16) && in.Type == Float32 { // Adapt adds a cast
+		t.Type = string(Float32)
+	}
+	if _, fed, skips := in.skippedResize(g.File); skips {
+		t.Shape = fed.Shape
 	}
 	c.inputType(field, in.Type, t)
 	axes, other := in.axes(), in.otherLayout()

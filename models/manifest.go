@@ -92,7 +92,8 @@ const (
 // TensorType is the element type of a tensor.
 type TensorType string
 
-// The element types. An image is Float32 or Uint8; outputs of all of them are read.
+// The element types. An image is Float32 or Uint8, and Float32 also feeds a graph that takes Float16. Outputs of all of
+// them are read.
 const (
 	Float32 TensorType = "float32"
 	Uint8   TensorType = "uint8"
@@ -218,6 +219,14 @@ type Output struct {
 	MinRegion int `yaml:"min_region"`
 	// anomaly: how anomalib 1's raw scores become scores; left out: the graph does it
 	Normalization *Normalization `yaml:"normalization"`
+	// segmentation, anomaly: order of the axes of the maps, NCHW or NHWC; left out: NCHW
+	Layout Layout `yaml:"layout"`
+	// segmentation, anomaly: x1, y1, x2, y2 of what the maps show, in px of the first input, where the graph crops it;
+	// left out: all of it
+	MapArea []float64 `yaml:"map_area"`
+	// classifier: the graph has one score, that of the second of two labels, and the first gets the rest to 1; left
+	// out: a score for each label
+	Binary bool `yaml:"binary"`
 	// candidates below are never decoded, above 0 and below 1; left out: 0.01. A recipe's report_at may not lie below
 	ScoreFloor float64 `yaml:"score_floor"`
 }

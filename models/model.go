@@ -126,8 +126,8 @@ func (m *Model) readFile(name string) ([]byte, error) {
 	if strings.HasSuffix(name, ".onnx") || name == ManifestFile {
 		return m.read(at)
 	}
-	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > maxGoldenFile {
-		return nil, fmt.Errorf("%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image", inspection.ErrInvalid, path.Join(m.root.Name, at), info.Size(), maxGoldenFile)
+	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > MaxGoldenFile {
+		return nil, fmt.Errorf("%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image", inspection.ErrInvalid, path.Join(m.root.Name, at), info.Size(), MaxGoldenFile)
 	}
 	return m.read(at)
 }

@@ -203,7 +203,11 @@ func (u *Upload) checkGraphs(m *Model) error {
 		if err != nil {
 			return err
 		}
-		if _, err := CheckGraph(b); err != nil {
+		file, err := CheckGraph(b)
+		if err == nil {
+			err = m.Manifest.Output.CheckScoreStep(file)
+		}
+		if err != nil {
 			return fmt.Errorf("file %s: %w", name, err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"testing/fstest"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/onnx/onnxtest"
 )
 
 // shelf is a repository that can be changed, over one that cannot.
@@ -653,5 +654,22 @@ func TestReadersAndWritersMeet(t *testing.T) {
 		if h[i].From != h[i+1].To {
 			t.Errorf("activation %d came from %s, and %s was active", i, h[i].From, h[i+1].To)
 		}
+	}
+}
+
+func TestAVariantThatCannotScoreIsNotTaken(t *testing.T) {
+	const manifest = `task: detect
+inputs: [{name: images, layout: NCHW, width: 64, height: 64, color: rgb, resize: stretch}]
+output: {decoder: yolov8, tensors: {output: output0}}
+labels: [scratch]
+variants: [{name: int8, file: model.int8.onnx}]
+`
+	_, _, err := newShelf(t).push("yolo", "1", files{
+		GraphFile:         onnxtest.YOLO(0).File(t),
+		"model.int8.onnx": onnxtest.YOLO(2.86).File(t),
+		ManifestFile:      []byte(manifest),
+	}, nil)
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), `model.int8.onnx: output "output0"`) {
+		t.Errorf("got %v, want ErrInvalid that names the file", err)
 	}
 }

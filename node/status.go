@@ -58,6 +58,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		s.Warnings = append(s.Warnings, n.members.Rejected()...)
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.stations.Warnings(), n.plc.Warnings())
+	s.Warnings = append(s.Warnings, n.unprovenWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
 	s.Frames, s.DeadlineMisses = n.frames()

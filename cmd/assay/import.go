@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ import (
 type importFlags struct {
 	name, out, decoder, labels, labelsFile, task, size string
 	again                                              bool
+	samples                                            sampleFlags
 }
 
 func (a *app) importCommand() *cobra.Command {
@@ -31,17 +33,22 @@ func (a *app) importCommand() *cobra.Command {
 		Use:   "import file.onnx",
 		Short: "Create a model version and a draft manifest from an ONNX file",
 		Long: "Draft a manifest from an ONNX file's inputs, outputs and metadata, and write both to\n" +
-			"OUT/NAME/VERSION, using the next free version number. The model is not run, and no node is needed.\n" +
+			"OUT/NAME/VERSION, using the next free version number. No node is needed.\n" +
 			"Each value is marked as known from the file, assumed for the model family, or UNKNOWN. Nodes reject\n" +
 			"a manifest with UNKNOWN values.\n\n" +
+			"With --bad, the model judges sample images, and the import fails if it calls no bad one, or every\n" +
+			"good one. This needs assayd beside this program. After you have edited the manifest, repeat the\n" +
+			"command to try it.\n\n" +
 			"Weights in file.onnx.data, as PyTorch exports them, are merged into the graph. A graph is rejected\n" +
 			"if it has other external data, uses unsupported operators, needs a newer ONNX Runtime, exceeds 1\n" +
-			"GiB, or has no image input.\n\n" +
-			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 the manifest needs editing.",
-		Example: "  assay models import best.onnx --name scratch-net\n  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
+			"GiB, has no image input, or is quantised so coarsely that it cannot give scores.\n\n" +
+			"Exit status: 0 the manifest is complete, 1 an error, 2 wrong usage, 3 the manifest needs editing,\n" +
+			"or the model fails on the sample images.",
+		Example: "  assay models import best.onnx --name scratch-net --good good-parts --bad bad-parts\n" +
+			"  assay models import yolox.onnx --labels-file coco.txt --out my-models\n" +
 			"  assay models import head.onnx --decoder yolov5 --labels scratch,dent --input-size 640x640",
 		Args: cli.Args(1, 1, "one ONNX file"),
-		RunE: func(_ *cobra.Command, args []string) error { return a.importModel(args[0], f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.importModel(cmd.Context(), args[0], f) },
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&f.name, "name", "", "the model's name (default: that of the file)")
@@ -52,6 +59,7 @@ func (a *app) importCommand() *cobra.Command {
 	fs.StringVar(&f.task, "task", "", "detect, classify, anomaly or segment, if it cannot be detected")
 	fs.StringVar(&f.size, "input-size", "", "WIDTHxHEIGHT of the image input, if the graph's is dynamic")
 	fs.BoolVar(&f.again, "force", false, "create a new version even if the newest has the same graph")
+	f.samples.register(fs)
 	return cmd
 }
 
@@ -60,10 +68,15 @@ type imported struct {
 	Dir string `json:"dir"`
 	*proposal.Proposal
 	Complete bool `json:"complete"`
+	// Samples is nil where no sample image was judged.
+	Samples *sampleReport `json:"samples,omitempty"`
 }
 
-func (a *app) importModel(file string, f importFlags) error {
+func (a *app) importModel(ctx context.Context, file string, f importFlags) error {
 	options, err := f.options()
+	if err == nil {
+		err = f.samples.check()
+	}
 	if err != nil {
 		return err
 	}
@@ -81,19 +94,35 @@ func (a *app) importModel(file string, f importFlags) error {
 	}
 	text := p.Manifest(filepath.Base(file))
 	dir, err := writeVersion(filepath.Join(f.out, name), graph, text, f.again)
+	var same *sameGraphError
+	if errors.As(err, &same) && f.samples.bad != "" {
+		return a.retrySamples(ctx, same.dir, graph, m, f.samples)
+	}
 	if err != nil {
 		return fmt.Errorf("import %s: %w", file, err)
 	}
+	return a.finishImport(ctx, imported{Dir: dir, Proposal: p}, text, m, f.samples)
+}
+
+// finishImport checks a version that was just written, tries it if it is complete, and reports.
+func (a *app) finishImport(ctx context.Context, result imported, text []byte, m *onnx.Model, f sampleFlags) error {
+	dir := result.Dir
 	manifest := filepath.Join(dir, models.ManifestFile)
 	faults := checkManifest(manifest, text, m)
-	if a.JSON {
-		err = a.PrintJSON(imported{dir, p, faults == nil})
-	} else {
-		err = a.printImport(p, dir, name, f.out, faults == nil)
+	result.Complete = faults == nil
+	if result.Complete && f.bad != "" {
+		var err error
+		if result.Samples, err = a.trySamples(ctx, dir, f); err == nil {
+			err = result.Samples.keepAsGolden(ctx, dir)
+		}
+		if err != nil {
+			return fmt.Errorf("%s is written, but not tried: %w", dir, err)
+		}
 	}
-	switch left := len(p.Left()); {
-	case err != nil:
+	if err := a.printImport(result); err != nil {
 		return err
+	}
+	switch left := len(result.Left()); {
 	case left == 1:
 		return &cli.CheckError{Reason: fmt.Sprintf("1 value is left to state in %s", manifest)}
 	case left > 1:
@@ -101,7 +130,37 @@ func (a *app) importModel(file string, f importFlags) error {
 	case faults != nil:
 		return &cli.CheckError{Reason: fmt.Sprintf("%s needs a correction: %v", manifest, faults)}
 	}
-	return nil
+	return result.Samples.verdict(manifest)
+}
+
+// retrySamples tries a version that was imported before, with its manifest as a person has left it. A node may have
+// that version, so its files do not change: the golden set goes into a new one.
+func (a *app) retrySamples(ctx context.Context, dir string, graph []byte, m *onnx.Model, f sampleFlags) error {
+	file := filepath.Join(dir, models.ManifestFile)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return fmt.Errorf("read the manifest: %w", err)
+	}
+	if err := checkManifest(file, text, m); err != nil {
+		return &cli.CheckError{Reason: fmt.Sprintf("no image was tried, because %s needs a correction: %v", file, err)}
+	}
+	report, err := a.trySamples(ctx, dir, f)
+	if err != nil {
+		return err
+	}
+	if report.golden != nil {
+		if dir, err = writeVersion(filepath.Dir(dir), graph, text, true); err != nil {
+			return err
+		}
+		if err := report.keepAsGolden(ctx, dir); err != nil {
+			return err
+		}
+	}
+	p := &proposal.Proposal{Family: "tried with " + file}
+	if err := a.printImport(imported{Dir: dir, Proposal: p, Complete: true, Samples: report}); err != nil {
+		return err
+	}
+	return report.verdict(file)
 }
 
 // checkManifest validates a manifest against its graph, as a node does.
@@ -191,7 +250,13 @@ func (f importFlags) modelName(file string) (string, error) {
 }
 
 // printImport says what was recognised, what is assumed and left, and what comes next.
-func (a *app) printImport(p *proposal.Proposal, dir, name, repository string, complete bool) error {
+func (a *app) printImport(result imported) error {
+	if a.JSON {
+		return a.PrintJSON(result)
+	}
+	p, dir := result.Proposal, result.Dir
+	name := filepath.Base(filepath.Dir(dir))
+	repository := filepath.Dir(filepath.Dir(dir))
 	family := p.Family
 	if family == "" {
 		family = "not recognised"
@@ -211,15 +276,28 @@ func (a *app) printImport(p *proposal.Proposal, dir, name, repository string, co
 			return err
 		}
 	}
+	for _, w := range p.Warnings {
+		fmt.Fprintf(a.Out, "\nWARNING: %s\n", cli.Plain(w))
+	}
 	if isBuiltIn(name) {
 		fmt.Fprintf(a.Out, "\nWARNING: a built-in model is called %s too. A node takes this one in its place, also for recipes that mean the other: give another name with --name\n", name)
 	}
 	manifest := filepath.Join(dir, models.ManifestFile)
-	fmt.Fprintln(a.Out, "\nNext:")
-	if !complete {
+	if result.Samples != nil {
+		result.Samples.print(a.Out)
+		if result.Samples.verdict(manifest) != nil {
+			return nil
+		}
+	} else {
+		fmt.Fprintln(a.Out, "\nNext:")
+	}
+	if !result.Complete {
 		fmt.Fprintf(a.Out, "  edit %s: it is refused until nothing in it is %s\n", cli.Plain(manifest), models.Unstated)
 	}
-	fmt.Fprintln(a.Out, "  then judge images of known defects: nothing else finds a wrong colour order, scale or order of labels")
+	if result.Samples == nil {
+		fmt.Fprintln(a.Out, "  repeat this command with --good DIR --bad DIR: "+
+			"only images of known defects show a wrong colour order, scale or order of labels")
+	}
 	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
 	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n", siblingPath(a.Program, "assayd"), cli.Plain(repository))
 	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Plain(dir))
@@ -273,6 +351,14 @@ func (a *app) printFields(title string, fields []proposal.Field, s proposal.Stan
 	return nil
 }
 
+// sameGraphError says that the newest version of a model has the graph already.
+type sameGraphError struct{ dir string }
+
+func (e *sameGraphError) Error() string {
+	return fmt.Sprintf("the graph is %s already: edit %s there, or give --force for a further version",
+		e.dir, models.ManifestFile)
+}
+
 // writeVersion writes a version's two files into the next free number below home, and returns the folder. The write is
 // atomic and durable. A graph equal to the newest version's is refused unless again is set.
 func writeVersion(home string, graph, manifest []byte, again bool) (string, error) {
@@ -291,7 +377,7 @@ func writeVersion(home string, graph, manifest []byte, again bool) (string, erro
 		case err != nil && !errors.Is(err, os.ErrNotExist):
 			return "", fmt.Errorf("compare with version %d: %w", newest, err)
 		case same:
-			return "", fmt.Errorf("the graph is %s already: edit %s there, or give --force for a further version", at, models.ManifestFile)
+			return "", &sameGraphError{dir: at}
 		}
 	}
 	tmp, err := os.MkdirTemp(out, ".import-")

@@ -289,7 +289,7 @@ func TestGuideShowsWhatImportPrints(t *testing.T) {
 	var out bytes.Buffer
 	var left *cli.CheckError
 	a := &app{cli.App{Out: &out, Program: "bin/assay"}}
-	if err := a.importModel("yolox_nano.onnx", importFlags{name: "yolox-nano", out: "my-models"}); !errors.As(err, &left) {
+	if err := a.importModel(t.Context(), "yolox_nano.onnx", importFlags{name: "yolox-nano", out: "my-models"}); !errors.As(err, &left) {
 		t.Errorf("got %v, want labels left to state", err)
 	}
 	_, shown, ok := strings.Cut(string(guide), "```text import\n")

@@ -45,7 +45,7 @@ func (d *anomaly) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 		s, err := d.pictureScore(in, nil)
 		return Answer{Candidates: d.whole(s, p)}, err
 	}
-	w, h := sides(*where)
+	w, h := d.sides(*where)
 	s, err := d.scratch(w, h, p)
 	if err != nil {
 		return Answer{}, err
@@ -78,8 +78,8 @@ func (d *anomaly) read(outs []Output, sample int) (in answers, err error) {
 		}
 	}
 	if in.places != nil && in.mask != nil {
-		w, h := sides(*in.places)
-		if mw, mh := sides(*in.mask); mw != w || mh != h {
+		w, h := d.sides(*in.places)
+		if mw, mh := d.sides(*in.mask); mw != w || mh != h {
 			return answers{}, fmt.Errorf("%w: output %q is a map of %dx%d, output %q a mask of %dx%d", inspection.ErrModelOutput, in.places.name, w, h, in.mask.name, mw, mh)
 		}
 	}
@@ -127,7 +127,7 @@ func (d *anomaly) answer(s *scratch, in answers) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	answer.Heatmap = s.heatmap(in.places, d.width, d.height)
+	answer.Heatmap = s.heatmap(in.places, d.area.W(), d.area.H())
 	return answer, nil
 }
 

@@ -10,7 +10,10 @@ import (
 )
 
 // classifier reads one score for each class of the whole image.
-type classifier struct{ base }
+type classifier struct {
+	base
+	binary bool // the graph has the score of the second label alone
+}
 
 var _ Decoder = (*classifier)(nil)
 
@@ -24,11 +27,14 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 		return Answer{}, err
 	}
 	scores := make([]float64, len(d.labels))
-	if err := d.activate(out, 0, scores); err != nil {
+	if err := d.activate(out, 0, scores[len(scores)-len(out.data):]); err != nil {
 		return Answer{}, err
 	}
+	if d.binary {
+		scores[0] = 1 - scores[1]
+	}
 	var answer Answer
-	softmax := d.isSoftmax(scores)
+	softmax := d.binary || d.isSoftmax(scores)
 	for class, s := range scores {
 		candidate := inspection.Candidate{Class: d.labels[class], Score: decimal(s), Box: wholeFrame(p)}
 		if s >= d.floor {

@@ -105,7 +105,7 @@ func New(m models.Manifest) (Decoder, error) {
 	case models.DecoderDetections:
 		return newDetections(b, m)
 	case models.DecoderClassifier:
-		return &classifier{base: b}, nil
+		return &classifier{base: b, binary: m.Output.Binary}, nil
 	case models.DecoderSegmentation:
 		return newSegmentation(b, m), nil
 	case models.DecoderAnomaly:

@@ -11,17 +11,52 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// mapped is what decoders of maps share: a map of any size is spread evenly over the whole input, and what it shows are
-// regions with a mask in pixels of the frame.
+// mapped is what decoders of maps share: a map of any size is spread evenly over the input, or over the part that the
+// graph crops, and what it shows are regions with a mask in pixels of the frame.
 type mapped struct {
 	base
 	regionAt  float64
 	minRegion int
 	scratches *sync.Pool
+
+	area         inspection.Box // that the map shows, px of the input
+	channelsLast bool
 }
 
 func newMapped(b base, m models.Manifest) mapped {
-	return mapped{base: b, regionAt: floor(m.Output.RegionAt), minRegion: m.Output.MinRegion, scratches: new(sync.Pool)}
+	return mapped{
+		base:         b,
+		regionAt:     floor(m.Output.RegionAt),
+		minRegion:    m.Output.MinRegion,
+		scratches:    new(sync.Pool),
+		area:         m.MapArea(),
+		channelsLast: m.Output.Layout == models.NHWC,
+	}
+}
+
+// sides returns the size of a map.
+func (d *mapped) sides(t tensor) (w, h int) {
+	if d.channelsLast {
+		return int(t.shape[1]), int(t.shape[0])
+	}
+	n := len(t.shape)
+	return int(t.shape[n-1]), int(t.shape[n-2])
+}
+
+// planar returns the values of a map class by class. They are good as long as the scratch.
+func (d *mapped) planar(s *scratch, values []float32) []float32 {
+	cells := s.w * s.h
+	classes := len(values) / cells
+	if !d.channelsLast || classes == 1 {
+		return values
+	}
+	s.planes = resized(s.planes, len(values))
+	for cell := range cells {
+		for class, v := range values[cell*classes : (cell+1)*classes] {
+			s.planes[class*cells+cell] = v
+		}
+	}
+	return s.planes
 }
 
 // span are pixels of the frame along one axis, from inclusive, to exclusive.
@@ -29,12 +64,14 @@ type span struct{ from, to int }
 
 // scratch is the memory that one map takes. It is used again, so that no map allocates by the pixel.
 type scratch struct {
-	w, h           int // of the map, cells
+	w, h int // of the map, cells
+	// of the frame in the area that the map shows
 	place          inspection.Placement
 	columns, rows  []span // what each column and row of cells stands for in the frame
 	x1, y1, x2, y2 int    // the cells that show the frame; what lies around them shows a letterbox's border
 	class          []int32
 	value          []float32
+	planes         []float32 // see planar
 	labeller       labeller
 	bits           []bool
 }
@@ -49,9 +86,11 @@ func (d *mapped) scratch(w, h int, p inspection.Placement) (*scratch, error) {
 	if s == nil {
 		s = new(scratch)
 	}
+	p.OffsetX -= d.area.X1
+	p.OffsetY -= d.area.Y1
 	s.w, s.h, s.place = w, h, p
-	s.columns = spans(resized(s.columns, w), d.width, p.ScaleX, p.OffsetX, p.Width)
-	s.rows = spans(resized(s.rows, h), d.height, p.ScaleY, p.OffsetY, p.Height)
+	s.columns = spans(resized(s.columns, w), d.area.W(), p.ScaleX, p.OffsetX, p.Width)
+	s.rows = spans(resized(s.rows, h), d.area.H(), p.ScaleY, p.OffsetY, p.Height)
 	s.x1, s.x2 = shown(s.columns)
 	s.y1, s.y2 = shown(s.rows)
 	if s.x1 == s.x2 || s.y1 == s.y2 {

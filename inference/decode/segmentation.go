@@ -39,12 +39,13 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 	if err != nil {
 		return Answer{}, err
 	}
-	w, h := sides(out)
+	w, h := d.sides(out)
 	s, err := d.scratch(w, h, p)
 	if err != nil {
 		return Answer{}, err
 	}
 	defer d.scratches.Put(s)
+	out.data = d.planar(s, out.data)
 	if err := read(s, out); err != nil {
 		return Answer{}, err
 	}
@@ -129,12 +130,6 @@ func (d *segmentation) only(s *scratch, out tensor, label int32) {
 			s.class[i] = label
 		}
 	}
-}
-
-// sides returns the size of a map.
-func sides(t tensor) (w, h int) {
-	n := len(t.shape)
-	return int(t.shape[n-1]), int(t.shape[n-2])
 }
 
 // readScores gives every cell the class that is strongest there, the first of equals, and its score.

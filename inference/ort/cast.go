@@ -2,9 +2,12 @@ package ort
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
 )
 
 // loadedGraph is a graph and what the runtime says of it.
@@ -12,6 +15,25 @@ type loadedGraph struct {
 	bytes []byte
 	info  models.GraphInfo
 	casts map[string]string // outputs that are not float32 to those that hold the same as float32
+	// images are the names under which it takes the manifest's image inputs, in their order.
+	images []string
+}
+
+// adapt makes a graph fit the tensors that a session has, and the session's options.
+func adapt(graph []byte, info models.GraphInfo, m models.Manifest) (loadedGraph, error) {
+	// With x64quantprecision, ONNX Runtime 1.31 converts the int8 weights and zero point of each operator under a name
+	// that it derives from theirs, and fails at the second operator that uses the same.
+	graph, err := onnx.UnshareWeights(graph, info.File)
+	if err != nil {
+		return loadedGraph{}, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+	}
+	graph, images, err := m.Adapt(graph, info.File)
+	if err != nil {
+		return loadedGraph{}, err
+	}
+	g := castOutputs(graph, info, m)
+	g.images = images
+	return g, nil
 }
 
 // asFloats returns the name under which an output is had as float32.

@@ -15,9 +15,16 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+// eightBits is a model whose outputs are sums, and no scores. They are declared as logits, which may have any step.
+func eightBits(t *testing.T, graph string) *models.Model {
+	t.Helper()
+	m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: output}}")
+	return altered(m, func(m *models.Manifest) { m.Output.Activation = models.ActivationSigmoid })
+}
+
 // Without VNNI the faster kernels cut each sum of two products off at 16 bits: this graph then says 65532.
 func TestProductsOfEightBitsAreAddedExactly(t *testing.T) {
-	s := open(t, newRuntime(t, Config{}), export(t, "eight-bits", "x", 2, 2, "output: {decoder: yolov8, tensors: {output: output}}"))
+	s := open(t, newRuntime(t, Config{}), eightBits(t, "eight-bits"))
 	b := lease(t, s, 1)
 	defer b.Release()
 	const want = 4 * 255 * 127

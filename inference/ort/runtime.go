@@ -133,12 +133,18 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.Opening
 	if err != nil {
 		return nil, err
 	}
-	takeUnsaid(info.Outputs, models.InfoOf(file).Outputs)
-	info.LargestBatch, info.OneScale = models.LargestBatch(file.Metadata), models.OneScale(file)
-	if err := m.Manifest.Check(info); err != nil {
+	declared := models.InfoOf(file)
+	takeUnsaid(info.Outputs, declared.Outputs)
+	declared.Inputs = info.Inputs
+	declared.Outputs = info.Outputs
+	if err := m.Manifest.Check(declared); err != nil {
 		return nil, err
 	}
-	return r.openOnFirst(ctx, m, castOutputs(graph, info, m.Manifest), o)
+	loaded, err := adapt(graph, declared, m.Manifest)
+	if err != nil {
+		return nil, err
+	}
+	return r.openOnFirst(ctx, m, loaded, o)
 }
 
 // inspect asks the runtime what the graph says of its inputs and outputs.

@@ -76,10 +76,7 @@ func (s *Session) load(graph loadedGraph, p models.Provider, threads int, apart 
 		return nil, err
 	}
 	defer func() { _ = options.Destroy() }()
-	var inputs []string
-	for _, in := range s.manifest.Inputs {
-		inputs = append(inputs, in.Name)
-	}
+	inputs := slices.Clone(graph.images)
 	for _, k := range s.manifest.Constants {
 		inputs = append(inputs, k.Name)
 	}

@@ -24,7 +24,8 @@ type Model struct {
 	// Functions are the operators that the file itself defines.
 	Functions []Operator
 
-	nodes map[string]node // of the main graph, by output
+	nodes     map[string]*node     // of the main graph, by output
+	constants map[string][]float64 // its small initialisers
 }
 
 // Tensor is an input or output of the main graph.
@@ -48,33 +49,8 @@ func (o Operator) String() string {
 	return o.Domain + "." + o.Name
 }
 
-// node is an operator at work: what makes an output, and from what.
-type node struct {
-	op    string
-	input string // the first
-}
-
 // Uses reports whether any graph of the file has a standard operator of that name.
 func (m *Model) Uses(op string) bool { return slices.Contains(m.Operators, Operator{Name: op}) }
-
-// shapers change the form of a tensor and none of its values.
-var shapers = []string{"Identity", "Reshape", "Flatten", "Squeeze", "Unsqueeze", "Transpose", "Cast"}
-
-// Maker returns the standard operator that computes an output's values, such as Softmax. Operators that only change the
-// shape are looked through. It is "" where nothing in the main graph makes the output.
-func (m *Model) Maker(output string) string {
-	for range len(m.nodes) + 1 {
-		n, ok := m.nodes[output]
-		if !ok {
-			return ""
-		}
-		if !slices.Contains(shapers, n.op) {
-			return n.op
-		}
-		output = n.input
-	}
-	return "" // a circle
-}
 
 func sorted(set map[Operator]bool) []Operator {
 	return slices.SortedFunc(maps.Keys(set), func(a, b Operator) int {

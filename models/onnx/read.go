@@ -21,7 +21,10 @@ const (
 // Read reads an ONNX file. The error wraps inspection.ErrInvalid. The answer shares no memory with data.
 func Read(data []byte) (*Model, error) {
 	r := reader{
-		m:         &Model{Opsets: map[string]int64{}, Metadata: map[string]string{}, nodes: map[string]node{}},
+		m: &Model{
+			Opsets: map[string]int64{}, Metadata: map[string]string{},
+			nodes: map[string]*node{}, constants: map[string][]float64{},
+		},
 		operators: map[Operator]bool{}, functions: map[Operator]bool{}, weights: map[string]bool{},
 	}
 	if err := r.model(data); err != nil {
@@ -198,27 +201,20 @@ func (r *reader) function(b []byte) error {
 
 func (r *reader) node(b []byte, depth int) error {
 	var o Operator
-	var n node
-	var outputs []string
-	inputs := 0
+	n := &node{}
 	err := each(b, func(f field) (err error) {
 		switch f.number {
-		case 1:
-			if inputs++; inputs == 1 && depth == 0 {
-				n.input, err = r.string(f.body)
-			}
-		case 2:
-			if depth > 0 {
-				return nil
-			}
-			var name string
-			name, err = r.string(f.body)
-			outputs = append(outputs, name)
-		case 4:
+		case nodeInputField:
+			n.inputs, err = r.appendName(n.inputs, f.body, depth)
+		case nodeOutputField:
+			n.outputs, err = r.appendName(n.outputs, f.body, depth)
+		case nodeOpField:
 			o.Name, err = r.string(f.body)
-		case 5:
-			err = r.attribute(f.body, depth)
-		case 7:
+		case nodeAttributeField:
+			if err = r.attribute(f.body, depth); err == nil && depth == 0 {
+				err = n.readAttribute(f.body)
+			}
+		case nodeDomainField:
 			o.Domain, err = r.domain(f.body)
 		}
 		return err
@@ -228,13 +224,24 @@ func (r *reader) node(b []byte, depth int) error {
 	}
 	r.operators[o] = true
 	n.op = o.String()
-	for _, name := range outputs {
-		r.m.nodes[name] = n
-		if err := r.item(); err != nil {
-			return err
+	for _, name := range n.outputs {
+		if name != "" { // an optional output that is left out
+			r.m.nodes[name] = n
 		}
 	}
 	return r.item()
+}
+
+// appendName keeps an input or output of a node of the main graph.
+func (r *reader) appendName(names []string, b []byte, depth int) ([]string, error) {
+	if depth > 0 {
+		return nil, nil
+	}
+	name, err := r.string(b)
+	if err != nil {
+		return nil, err
+	}
+	return append(names, name), r.item()
 }
 
 // attribute follows a node's attribute into the graphs and tensors that it holds.
@@ -288,6 +295,9 @@ func (r *reader) tensor(b []byte, weight bool) error {
 	}
 	if weight {
 		r.weights[name] = true
+		if values := smallTensor(b); values != nil {
+			r.m.constants[name] = values
+		}
 	}
 	return r.item()
 }

@@ -38,6 +38,7 @@ func TestExtendAddsToAGraph(t *testing.T) {
 		t.Errorf("z is made by %q and y by %q, want ReduceMax and Add", got.Maker("z"), got.Maker("y"))
 	}
 	got.nodes = nil
+	got.constants = nil
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(Model{})); diff != "" {
 		t.Errorf("the file says (-want +got):\n%s", diff)
 	}

@@ -2,6 +2,7 @@ package proposal
 
 import (
 	"fmt"
+	"image"
 	"slices"
 	"strings"
 
@@ -37,6 +38,8 @@ type picture struct {
 	channels      int
 	width, height field // the paths' last parts
 	w, h          int
+	openChannels  bool               // the graph does not say how many there are
+	prepared      onnx.Preprocessing // what the graph first does to an image of w x h px
 }
 
 // ultralytics is what Ultralytics' exporters, and YOLOv5's, write into a graph's metadata.
@@ -93,6 +96,11 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 	first, last := slices.Contains(pictureChannels, t.Shape[at]), slices.Contains(pictureChannels, t.Shape[at+2])
 	c, h := at, at+1
 	switch {
+	case !first && !last && (t.Shape[at] < 1 || t.Shape[at+2] < 1): // as Hugging Face exports
+		p.openChannels = true
+		if t.Shape[at] > 0 {
+			p.layout, c, h = models.NHWC, at+2, at
+		}
 	case first && last && t.Shape[at] != t.Shape[at+2]:
 		return p, fmt.Errorf("%w: input %s: axis %d and axis %d could both be the channels: export it for a larger image", inspection.ErrInvalid, say(t), at, at+2)
 	case !first && !last:
@@ -106,8 +114,14 @@ func (f *facts) picture(t onnx.Tensor) (picture, error) {
 		return p, err
 	}
 	p.w, p.width, err = side("width", t, h+1, f.options.Width, f.ultra.width)
+	if len(t.Shape) == 4 {
+		p.prepared = f.model.Preprocessing(t.Name, p.layout == models.NHWC, p.size())
+	}
 	return p, err
 }
+
+// size is the input's in px, with 0 for a side that nobody says.
+func (p picture) size() image.Point { return image.Pt(p.w, p.h) }
 
 // side takes an input's side from the graph, else from the options, else from the metadata.
 func side(name string, t onnx.Tensor, axis, option, meta int) (int, field, error) {

@@ -94,11 +94,17 @@ func (p picture) fields(x pixels) []field {
 		known("name", scalar(p.Name), "from the graph's input "+say(p.Tensor)),
 		known("layout", string(p.layout), fmt.Sprintf("from the %d channels of the graph's input", p.channels)),
 	}
+	if p.openChannels {
+		fs[1] = assumed("layout", string(p.layout), "the graph leaves the number of channels open, check")
+	}
 	if p.Type == string(models.Uint8) {
 		fs = append(fs, known("type", p.Type, "from the graph's input; it takes pixels as they are"))
 		x.scale, x.mean, x.std = field{}, field{}, field{}
 	}
 	x = x.forChannels(p.channels)
+	if p.openChannels && x.color.Standing == Unknown {
+		x.color = unknown("color", "rgb, bgr or gray, as in training")
+	}
 	for _, fd := range []field{p.width, p.height, x.color, x.sources, x.resize, x.interpolation, x.anchor, x.pad, x.scale, x.mean, x.std} {
 		if fd.Path != "" {
 			fs = append(fs, fd)

@@ -41,6 +41,8 @@ type Proposal struct {
 	Decoder string   `json:"decoder"` // "" where it is to be stated
 	Reasons []string `json:"reasons"` // why, and what speaks for other readings
 	Fields  []Field  `json:"fields"`  // in the order of the manifest
+	// Warnings name what the model will not see, or may be misunderstood in.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Left returns the fields that are still to be stated.
@@ -111,6 +113,8 @@ type candidate struct {
 	labels     field // where labels do not come from the file
 	asked      bool  // the decoder is the person's word
 	single     bool  // the batch is 1 whatever the graph declares
+	// losesAntialiasing: the family trains with antialiasing, and its exporter turns that off in the graph's resize.
+	losesAntialiasing bool
 }
 
 // tensor is the graph's output for a role.
@@ -192,10 +196,19 @@ func (f *facts) proposal(c candidate) (*Proposal, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkScoreStep(f.model); err != nil {
+		return nil, err
+	}
 	c.settleBackground(n)
+	p.Warnings = c.settleBinary(n)
 	p.Fields = append(p.Fields, f.head(c)...)
 	for i, in := range f.pictures {
-		for _, fd := range in.fields(c.pixels) {
+		in, pixels := in.resizedByNode(c)
+		p.Warnings = append(p.Warnings, in.blindSpots(c)...)
+		if i == 0 {
+			c.output = slices.Concat(c.output, in.mapFields(c))
+		}
+		for _, fd := range in.fields(pixels) {
 			fd.Path = fmt.Sprintf("inputs[%d].%s", i, fd.Path)
 			p.Fields = append(p.Fields, fd)
 		}
@@ -330,6 +343,36 @@ func (c *candidate) settleBackground(labels int) {
 	}
 }
 
+// oneScore reports whether the graph is a classifier with a single score.
+func (c candidate) oneScore() bool { return c.decoder == classifier && c.classes == 1 }
+
+// settleBinary reads two labels for one score as a binary classifier, and warns of what one label means.
+func (c *candidate) settleBinary(labels int) (warnings []string) {
+	switch {
+	case c.oneScore() && labels == 2:
+		c.output = append(slices.Clone(c.output), known("binary", "true", "the one score is that of the second label"))
+	case c.oneScore() && labels == 1:
+		warnings = append(warnings, "a high score is taken for a defect. If it means good, name both classes, "+
+			"as in --labels defective,good")
+	}
+	return warnings
+}
+
+// checkScoreStep refuses a quantised graph that cannot give scores. Where a person has yet to say what its numbers
+// are, the node checks that when it loads the model.
+func (c candidate) checkScoreStep(m *onnx.Model) error {
+	for _, fd := range c.output {
+		if fd.Path == "normalization" || fd.Path == "activation" && fd.Value != models.ActivationNone {
+			return nil
+		}
+	}
+	out := models.Output{Tensors: map[string]string{}}
+	for _, t := range c.tensors {
+		out.Tensors[t.role] = t.Name
+	}
+	return out.CheckScoreStep(m)
+}
+
 // askBackground asks which class means nothing. A guess would hide a kind of defect where it is wrong, and only an
 // image with a known answer tells, so the way to one is named.
 func (c candidate) askBackground() field {
@@ -352,7 +395,7 @@ func (c candidate) askBackground() field {
 func (c candidate) misfit(n int) string {
 	want := int(c.classes)
 	switch {
-	case want == 0 || n == want || c.background && n == want-1:
+	case want == 0 || n == want || c.background && n == want-1 || c.oneScore() && n == 2:
 		return ""
 	case n < want:
 		return fmt.Sprintf("%d for a graph of %d classes: add %d", n, want, want-n)
@@ -363,6 +406,9 @@ func (c candidate) misfit(n int) string {
 // wanted says which labels a person must state.
 func (c candidate) wanted() string {
 	const order = "in the order of the graph's classes, as in [scratch, dent]"
+	if c.oneScore() {
+		return "what a score of 0 means, then what 1 means, as in [defective, good]; two names need output.binary: true"
+	}
 	if c.classes == 1 {
 		return "the name of the one class, as in [scratch]"
 	}

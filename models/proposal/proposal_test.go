@@ -454,7 +454,7 @@ func TestChannels(t *testing.T) {
 			}
 		}
 	}
-	for _, shape := range [][]int64{{1, 4, 64, 64}, {1, -1, 64, 64}, {1, 1, 64, 3}} {
+	for _, shape := range [][]int64{{1, 4, 64, 64}, {1, 1, 64, 3}} {
 		_, err := Propose(&onnx.Model{Inputs: []onnx.Tensor{{Name: "input", Type: "float32", Shape: shape}}, Outputs: []onnx.Tensor{boxes, logits}}, Options{})
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "channels") {
 			t.Errorf("%v: got %v, want ErrInvalid that says what is wrong with the channels", shape, err)

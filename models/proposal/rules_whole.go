@@ -24,13 +24,19 @@ var oneLabel = assumed("labels", "[anomaly]", "what is found has one name; recip
 // beside the two maps that EfficientAD makes it of.
 func anomalibRule(f *facts) []candidate {
 	c := candidate{rank: byName, decoder: anomaly, task: models.TaskAnomaly, classes: 1, labels: oneLabel}
+	c.losesAntialiasing = true
 	for _, r := range [][2]string{{"anomaly_map", roleMap}, {"pred_score", roleScore}, {"pred_label", roleLabel}, {"pred_mask", roleMask}} {
 		if t, ok := f.output(r[0]); ok {
 			c.tensors = append(c.tensors, tensor{r[1], t})
 		}
 	}
 	if len(c.tensors) > 0 && c.tensors[0].role != roleLabel && c.tensors[0].role != roleMask {
-		if f.model.Maker("pred_score") == "ReduceMax" {
+		decides := c.tensors[0].Name
+		if score, ok := f.output("pred_score"); ok {
+			decides = score.Name
+		}
+		// anomalib's normalisation ends with a clamp to 0..1. Raw scores end in whatever their network does.
+		if maker := f.model.Maker(decides); maker != "Clip" && maker != "Min" {
 			c = anomalib1(byName, "the outputs have anomalib 2's names, and scores are raw: it was exported without having been validated", c.tensors...)
 			c.family, c.tensors = "anomalib 2", slices.DeleteFunc(c.tensors, func(t tensor) bool { return t.role == roleLabel || t.role == roleMask })
 			c.pixels = stretched("anomalib 2, which resizes and normalises in the graph", byPillow)
@@ -70,8 +76,9 @@ func anomalib1(rank int, because string, ts ...tensor) candidate {
 	const family = "anomalib 1"
 	return candidate{
 		rank: rank, family: family, decoder: anomaly, task: models.TaskAnomaly, classes: 1, labels: oneLabel, because: because, tensors: ts,
-		pixels: stretched(family+", which resizes and normalises in the graph", byPillow),
-		output: []field{unknown("normalization", "the values of anomalib's metadata.json: {image_threshold: .., pred_scores.min: .., pred_scores.max: ..}, and with a map pixel_threshold, anomaly_maps.min and anomaly_maps.max")},
+		losesAntialiasing: true,
+		pixels:            stretched(family+", which resizes and normalises in the graph", byPillow),
+		output:            []field{unknown("normalization", "the values of anomalib's metadata.json: {image_threshold: .., pred_scores.min: .., pred_scores.max: ..}, and with a map pixel_threshold, anomaly_maps.min and anomaly_maps.max")},
 	}
 }
 
@@ -82,6 +89,9 @@ func wholeRule(f *facts) []candidate {
 	}
 	out := f.outputs[0]
 	switch {
+	case isFloat(out) && len(out.Shape) == 1 && len(f.options.Labels) == 2: // a binary classifier, squeezed
+		out.Shape = []int64{out.Shape[0], 1}
+		return scoresOfPicture(f, out)
 	case isFloat(out) && len(out.Shape) == 1:
 		return []candidate{anomalib1(byShape, "the only output is a score for each image, "+say(out), tensor{roleScore, out})}
 	// else rows of what was found
@@ -89,7 +99,7 @@ func wholeRule(f *facts) []candidate {
 		return scoresOfPicture(f, out)
 	case isFloat(out) && len(out.Shape) == 4:
 		return scoresOfPixels(f, out)
-	case isInteger(out) && (len(out.Shape) == 3 || like(out, 0, 1, 0, 0)):
+	case isInteger(out) && f.first().isOnePlane(out):
 		c := candidate{
 			rank: byShape, family: "semantic segmentation", decoder: segmentation, task: models.TaskSegment, because: "the only output is a class for each pixel, " + say(out),
 			tensors: []tensor{{roleLabels, out}}, pixels: unknownPixels(), background: true, unlabelled: everywhere,
@@ -113,34 +123,37 @@ func scoresOfPicture(f *facts, out onnx.Tensor) []candidate {
 	if u := f.ultra; u.found && u.task == "classify" {
 		c.rank, c.family = byMetadata, "Ultralytics classifier"
 		c.pixels = stretched(c.family, byPillow)
-		c.pixels.resize.Value = string(models.Crop)
+		if in := f.first(); in.w == in.h { // its classify_transforms stretches an image to an oblong input
+			c.pixels.resize.Value = string(models.Crop)
+		}
 	}
 	cs := []candidate{c}
-	if out.Shape[1] == 1 {
+	if out.Shape[1] == 1 && len(f.options.Labels) != 2 {
 		cs = append(cs, anomalib1(byShape, "the only score, "+say(out)+", may say how anomalous the image is", tensor{roleScore, out}))
 	}
 	return cs
 }
 
 func scoresOfPixels(f *facts, out onnx.Tensor) []candidate {
+	classes := f.first().classAxis(out)
 	c := candidate{
-		rank: byShape, family: "semantic segmentation", decoder: segmentation, task: models.TaskSegment, classes: max(out.Shape[1], 0), background: true, unlabelled: everywhere,
+		rank: byShape, family: "semantic segmentation", decoder: segmentation, task: models.TaskSegment, classes: classes, background: true, unlabelled: everywhere,
 		because: "the only output has scores for each pixel, " + say(out),
 		tensors: []tensor{{models.RoleScores, out}}, pixels: unknownPixels(), output: []field{f.activation(out)},
 	}
 	switch maker := f.model.Maker(out.Name); {
 	case slices.Contains(alone, maker):
 		c.output = append(c.output, known("region_at", "0.5", fmt.Sprintf("%s decides each class alone, and the strongest may be next to nothing", maker)))
-	case maker == "Softmax" && out.Shape[1] != 1:
+	case maker == "Softmax" && classes != 1:
 		c.output = append(c.output, known("region_at", "0", "the classes share one total, and the strongest is enough"))
 	}
-	if out.Shape[1] == 1 {
+	if classes == 1 {
 		c.background = false
 	} else {
 		c.output = append(c.output, c.askBackground())
 	}
 	cs := []candidate{c}
-	if out.Shape[1] <= 1 {
+	if classes <= 1 {
 		cs = append(cs, anomalib1(byShape, "the only output, "+say(out)+", may be a map of how anomalous each pixel is", tensor{roleMap, out}))
 	}
 	return cs

@@ -21,6 +21,9 @@ func (p *Proposal) Manifest(source string) []byte {
 	for _, r := range p.Reasons {
 		fmt.Fprintf(&b, "# %s\n", comment(r))
 	}
+	for _, w := range p.Warnings {
+		fmt.Fprintf(&b, "# WARNING: %s\n", comment(w))
+	}
 	b.WriteString("#\n# known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.\n\n")
 	group := ""
 	for _, f := range p.Fields {

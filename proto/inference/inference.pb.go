@@ -1164,9 +1164,11 @@ type ModelConfig struct {
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Platform string                 `protobuf:"bytes,2,opt,name=platform,proto3" json:"platform,omitempty"`
 	// Above 0, dims leave out the batch axis.
-	MaxBatchSize  int32          `protobuf:"varint,4,opt,name=max_batch_size,json=maxBatchSize,proto3" json:"max_batch_size,omitempty"`
-	Input         []*ModelInput  `protobuf:"bytes,5,rep,name=input,proto3" json:"input,omitempty"`
-	Output        []*ModelOutput `protobuf:"bytes,6,rep,name=output,proto3" json:"output,omitempty"`
+	MaxBatchSize int32          `protobuf:"varint,4,opt,name=max_batch_size,json=maxBatchSize,proto3" json:"max_batch_size,omitempty"`
+	Input        []*ModelInput  `protobuf:"bytes,5,rep,name=input,proto3" json:"input,omitempty"`
+	Output       []*ModelOutput `protobuf:"bytes,6,rep,name=output,proto3" json:"output,omitempty"`
+	// "metadata" is what Ultralytics reads: class names and the input size, as a Python dictionary.
+	Parameters    map[string]*ModelParameter `protobuf:"bytes,14,rep,name=parameters,proto3" json:"parameters,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1236,6 +1238,57 @@ func (x *ModelConfig) GetOutput() []*ModelOutput {
 	return nil
 }
 
+func (x *ModelConfig) GetParameters() map[string]*ModelParameter {
+	if x != nil {
+		return x.Parameters
+	}
+	return nil
+}
+
+type ModelParameter struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	StringValue   string                 `protobuf:"bytes,1,opt,name=string_value,json=stringValue,proto3" json:"string_value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ModelParameter) Reset() {
+	*x = ModelParameter{}
+	mi := &file_inference_inference_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ModelParameter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ModelParameter) ProtoMessage() {}
+
+func (x *ModelParameter) ProtoReflect() protoreflect.Message {
+	mi := &file_inference_inference_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ModelParameter.ProtoReflect.Descriptor instead.
+func (*ModelParameter) Descriptor() ([]byte, []int) {
+	return file_inference_inference_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ModelParameter) GetStringValue() string {
+	if x != nil {
+		return x.StringValue
+	}
+	return ""
+}
+
 type ModelInput struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1247,7 +1300,7 @@ type ModelInput struct {
 
 func (x *ModelInput) Reset() {
 	*x = ModelInput{}
-	mi := &file_inference_inference_proto_msgTypes[20]
+	mi := &file_inference_inference_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1312,7 @@ func (x *ModelInput) String() string {
 func (*ModelInput) ProtoMessage() {}
 
 func (x *ModelInput) ProtoReflect() protoreflect.Message {
-	mi := &file_inference_inference_proto_msgTypes[20]
+	mi := &file_inference_inference_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1325,7 @@ func (x *ModelInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelInput.ProtoReflect.Descriptor instead.
 func (*ModelInput) Descriptor() ([]byte, []int) {
-	return file_inference_inference_proto_rawDescGZIP(), []int{20}
+	return file_inference_inference_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ModelInput) GetName() string {
@@ -1307,7 +1360,7 @@ type ModelOutput struct {
 
 func (x *ModelOutput) Reset() {
 	*x = ModelOutput{}
-	mi := &file_inference_inference_proto_msgTypes[21]
+	mi := &file_inference_inference_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1319,7 +1372,7 @@ func (x *ModelOutput) String() string {
 func (*ModelOutput) ProtoMessage() {}
 
 func (x *ModelOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_inference_inference_proto_msgTypes[21]
+	mi := &file_inference_inference_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1332,7 +1385,7 @@ func (x *ModelOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelOutput.ProtoReflect.Descriptor instead.
 func (*ModelOutput) Descriptor() ([]byte, []int) {
-	return file_inference_inference_proto_rawDescGZIP(), []int{21}
+	return file_inference_inference_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ModelOutput) GetName() string {
@@ -1446,13 +1499,21 @@ const file_inference_inference_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\"E\n" +
 	"\x13ModelConfigResponse\x12.\n" +
-	"\x06config\x18\x01 \x01(\v2\x16.inference.ModelConfigR\x06config\"\xc0\x01\n" +
+	"\x06config\x18\x01 \x01(\v2\x16.inference.ModelConfigR\x06config\"\xe2\x02\n" +
 	"\vModelConfig\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bplatform\x18\x02 \x01(\tR\bplatform\x12$\n" +
 	"\x0emax_batch_size\x18\x04 \x01(\x05R\fmaxBatchSize\x12+\n" +
 	"\x05input\x18\x05 \x03(\v2\x15.inference.ModelInputR\x05input\x12.\n" +
-	"\x06output\x18\x06 \x03(\v2\x16.inference.ModelOutputR\x06output\"f\n" +
+	"\x06output\x18\x06 \x03(\v2\x16.inference.ModelOutputR\x06output\x12F\n" +
+	"\n" +
+	"parameters\x18\x0e \x03(\v2&.inference.ModelConfig.ParametersEntryR\n" +
+	"parameters\x1aX\n" +
+	"\x0fParametersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.inference.ModelParameterR\x05value:\x028\x01\"3\n" +
+	"\x0eModelParameter\x12!\n" +
+	"\fstring_value\x18\x01 \x01(\tR\vstringValue\"f\n" +
 	"\n" +
 	"ModelInput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
@@ -1492,7 +1553,7 @@ func file_inference_inference_proto_rawDescGZIP() []byte {
 }
 
 var file_inference_inference_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_inference_inference_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_inference_inference_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_inference_inference_proto_goTypes = []any{
 	(DataType)(0),                      // 0: inference.DataType
 	(*ServerLiveRequest)(nil),          // 1: inference.ServerLiveRequest
@@ -1515,49 +1576,53 @@ var file_inference_inference_proto_goTypes = []any{
 	(*ModelConfigRequest)(nil),         // 18: inference.ModelConfigRequest
 	(*ModelConfigResponse)(nil),        // 19: inference.ModelConfigResponse
 	(*ModelConfig)(nil),                // 20: inference.ModelConfig
-	(*ModelInput)(nil),                 // 21: inference.ModelInput
-	(*ModelOutput)(nil),                // 22: inference.ModelOutput
-	nil,                                // 23: inference.ModelInferRequest.ParametersEntry
-	nil,                                // 24: inference.InferInputTensor.ParametersEntry
-	nil,                                // 25: inference.InferRequestedOutputTensor.ParametersEntry
+	(*ModelParameter)(nil),             // 21: inference.ModelParameter
+	(*ModelInput)(nil),                 // 22: inference.ModelInput
+	(*ModelOutput)(nil),                // 23: inference.ModelOutput
+	nil,                                // 24: inference.ModelInferRequest.ParametersEntry
+	nil,                                // 25: inference.InferInputTensor.ParametersEntry
+	nil,                                // 26: inference.InferRequestedOutputTensor.ParametersEntry
+	nil,                                // 27: inference.ModelConfig.ParametersEntry
 }
 var file_inference_inference_proto_depIdxs = []int32{
 	11, // 0: inference.ModelMetadataResponse.inputs:type_name -> inference.TensorMetadata
 	11, // 1: inference.ModelMetadataResponse.outputs:type_name -> inference.TensorMetadata
-	23, // 2: inference.ModelInferRequest.parameters:type_name -> inference.ModelInferRequest.ParametersEntry
+	24, // 2: inference.ModelInferRequest.parameters:type_name -> inference.ModelInferRequest.ParametersEntry
 	13, // 3: inference.ModelInferRequest.inputs:type_name -> inference.InferInputTensor
 	14, // 4: inference.ModelInferRequest.outputs:type_name -> inference.InferRequestedOutputTensor
-	24, // 5: inference.InferInputTensor.parameters:type_name -> inference.InferInputTensor.ParametersEntry
+	25, // 5: inference.InferInputTensor.parameters:type_name -> inference.InferInputTensor.ParametersEntry
 	16, // 6: inference.InferInputTensor.contents:type_name -> inference.InferTensorContents
-	25, // 7: inference.InferRequestedOutputTensor.parameters:type_name -> inference.InferRequestedOutputTensor.ParametersEntry
+	26, // 7: inference.InferRequestedOutputTensor.parameters:type_name -> inference.InferRequestedOutputTensor.ParametersEntry
 	11, // 8: inference.ModelInferResponse.outputs:type_name -> inference.TensorMetadata
 	20, // 9: inference.ModelConfigResponse.config:type_name -> inference.ModelConfig
-	21, // 10: inference.ModelConfig.input:type_name -> inference.ModelInput
-	22, // 11: inference.ModelConfig.output:type_name -> inference.ModelOutput
-	0,  // 12: inference.ModelInput.data_type:type_name -> inference.DataType
-	0,  // 13: inference.ModelOutput.data_type:type_name -> inference.DataType
-	15, // 14: inference.ModelInferRequest.ParametersEntry.value:type_name -> inference.InferParameter
-	15, // 15: inference.InferInputTensor.ParametersEntry.value:type_name -> inference.InferParameter
-	15, // 16: inference.InferRequestedOutputTensor.ParametersEntry.value:type_name -> inference.InferParameter
-	1,  // 17: inference.GRPCInferenceService.ServerLive:input_type -> inference.ServerLiveRequest
-	3,  // 18: inference.GRPCInferenceService.ServerReady:input_type -> inference.ServerReadyRequest
-	5,  // 19: inference.GRPCInferenceService.ModelReady:input_type -> inference.ModelReadyRequest
-	7,  // 20: inference.GRPCInferenceService.ServerMetadata:input_type -> inference.ServerMetadataRequest
-	9,  // 21: inference.GRPCInferenceService.ModelMetadata:input_type -> inference.ModelMetadataRequest
-	12, // 22: inference.GRPCInferenceService.ModelInfer:input_type -> inference.ModelInferRequest
-	18, // 23: inference.GRPCInferenceService.ModelConfig:input_type -> inference.ModelConfigRequest
-	2,  // 24: inference.GRPCInferenceService.ServerLive:output_type -> inference.ServerLiveResponse
-	4,  // 25: inference.GRPCInferenceService.ServerReady:output_type -> inference.ServerReadyResponse
-	6,  // 26: inference.GRPCInferenceService.ModelReady:output_type -> inference.ModelReadyResponse
-	8,  // 27: inference.GRPCInferenceService.ServerMetadata:output_type -> inference.ServerMetadataResponse
-	10, // 28: inference.GRPCInferenceService.ModelMetadata:output_type -> inference.ModelMetadataResponse
-	17, // 29: inference.GRPCInferenceService.ModelInfer:output_type -> inference.ModelInferResponse
-	19, // 30: inference.GRPCInferenceService.ModelConfig:output_type -> inference.ModelConfigResponse
-	24, // [24:31] is the sub-list for method output_type
-	17, // [17:24] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	22, // 10: inference.ModelConfig.input:type_name -> inference.ModelInput
+	23, // 11: inference.ModelConfig.output:type_name -> inference.ModelOutput
+	27, // 12: inference.ModelConfig.parameters:type_name -> inference.ModelConfig.ParametersEntry
+	0,  // 13: inference.ModelInput.data_type:type_name -> inference.DataType
+	0,  // 14: inference.ModelOutput.data_type:type_name -> inference.DataType
+	15, // 15: inference.ModelInferRequest.ParametersEntry.value:type_name -> inference.InferParameter
+	15, // 16: inference.InferInputTensor.ParametersEntry.value:type_name -> inference.InferParameter
+	15, // 17: inference.InferRequestedOutputTensor.ParametersEntry.value:type_name -> inference.InferParameter
+	21, // 18: inference.ModelConfig.ParametersEntry.value:type_name -> inference.ModelParameter
+	1,  // 19: inference.GRPCInferenceService.ServerLive:input_type -> inference.ServerLiveRequest
+	3,  // 20: inference.GRPCInferenceService.ServerReady:input_type -> inference.ServerReadyRequest
+	5,  // 21: inference.GRPCInferenceService.ModelReady:input_type -> inference.ModelReadyRequest
+	7,  // 22: inference.GRPCInferenceService.ServerMetadata:input_type -> inference.ServerMetadataRequest
+	9,  // 23: inference.GRPCInferenceService.ModelMetadata:input_type -> inference.ModelMetadataRequest
+	12, // 24: inference.GRPCInferenceService.ModelInfer:input_type -> inference.ModelInferRequest
+	18, // 25: inference.GRPCInferenceService.ModelConfig:input_type -> inference.ModelConfigRequest
+	2,  // 26: inference.GRPCInferenceService.ServerLive:output_type -> inference.ServerLiveResponse
+	4,  // 27: inference.GRPCInferenceService.ServerReady:output_type -> inference.ServerReadyResponse
+	6,  // 28: inference.GRPCInferenceService.ModelReady:output_type -> inference.ModelReadyResponse
+	8,  // 29: inference.GRPCInferenceService.ServerMetadata:output_type -> inference.ServerMetadataResponse
+	10, // 30: inference.GRPCInferenceService.ModelMetadata:output_type -> inference.ModelMetadataResponse
+	17, // 31: inference.GRPCInferenceService.ModelInfer:output_type -> inference.ModelInferResponse
+	19, // 32: inference.GRPCInferenceService.ModelConfig:output_type -> inference.ModelConfigResponse
+	26, // [26:33] is the sub-list for method output_type
+	19, // [19:26] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_inference_inference_proto_init() }
@@ -1576,7 +1641,7 @@ func file_inference_inference_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_inference_inference_proto_rawDesc), len(file_inference_inference_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,6 +1,10 @@
 package oip
 
 import (
+	"fmt"
+	"strconv"
+	"strings"
+
 	"github.com/assay-vision/assay/inspection"
 	inferencepb "github.com/assay-vision/assay/proto/inference"
 )
@@ -25,6 +29,7 @@ func Metadata(s inspection.Signature) *inferencepb.ModelMetadataResponse {
 // Config describes a model as Triton does.
 func Config(s inspection.Signature) *inferencepb.ModelConfig {
 	c := &inferencepb.ModelConfig{Name: s.Model.Name, Platform: platform, MaxBatchSize: int32(s.MaxBatch)} //nolint:gosec // small
+	c.Parameters = parameters(s)
 	dataType := func(t inspection.Tensor) inferencepb.DataType {
 		return inferencepb.DataType(inferencepb.DataType_value["TYPE_"+t.Type])
 	}
@@ -47,8 +52,28 @@ func ConfigJSON(s inspection.Signature) map[string]any {
 	}
 	return map[string]any{
 		"name": s.Model.Name, "platform": platform, "max_batch_size": s.MaxBatch,
-		"input": list(s.Inputs), "output": list(s.Outputs),
+		"input": list(s.Inputs), "output": list(s.Outputs), "parameters": parameters(s),
 	}
+}
+
+// parameters has the entry that Ultralytics reads from a Triton server (ultralytics/utils/triton.py): the metadata of
+// its exporter, as a Python literal. Without it the client sends 640 x 640 px, and calls the classes class0, class1.
+func parameters(s inspection.Signature) map[string]*inferencepb.ModelParameter {
+	names := make([]string, len(s.Classes))
+	for i, class := range s.Classes {
+		names[i] = fmt.Sprintf("%d: %s", i, strconv.QuoteToASCII(class)) // Python has the same escapes
+	}
+	stride := 32 // of YOLO; the client rounds the input size up to a multiple of it
+	for s.Width%stride != 0 || s.Height%stride != 0 {
+		stride /= 2
+	}
+	endToEnd := "False"
+	if s.EndToEnd {
+		endToEnd = "True"
+	}
+	metadata := fmt.Sprintf(`{"task": %q, "names": {%s}, "imgsz": [%d, %d], "channels": %d, "stride": %d, "batch": 1, `+
+		`"end2end": %s}`, s.Task, strings.Join(names, ", "), s.Height, s.Width, s.Channels, stride, endToEnd)
+	return map[string]*inferencepb.ModelParameter{"metadata": {StringValue: metadata}}
 }
 
 // dims is a shape without the batch axis, if the model has one.

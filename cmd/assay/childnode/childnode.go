@@ -1,4 +1,5 @@
-// Package childnode runs assayd as a child process, for the demos and for tests of the command line.
+// Package childnode runs assayd as a child process, for the demos, for trying an imported model, and for tests
+// of the command line.
 package childnode
 
 import (
@@ -45,6 +46,15 @@ type Node struct {
 	log        *bytes.Buffer // of the child's standard error; read after it ended
 	done       chan struct{}
 	GRPC, HTTP string
+}
+
+// Program returns the path of the assayd beside this program.
+func Program() (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", fmt.Errorf("find assayd: %w", err)
+	}
+	return filepath.Join(filepath.Dir(self), "assayd"), nil
 }
 
 // Start starts an assayd on free ports and waits until it judges; say receives progress messages. settings are extra

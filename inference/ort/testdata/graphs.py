@@ -146,6 +146,23 @@ def eight_bits():
     g.save("eight-bits", [("x", T.FLOAT, ["n", 1, 2, 2])], [("output", T.FLOAT, ["n", 6, 2])])
 
 
+def shared(name):
+    """eight_bits in two convolutions, which share what a simplifier found to be equal."""
+    g = Graph()
+    one, step = g.floats(1, shape=[]), g.floats(508, shape=[])
+    byte, none = g.constant(T.UINT8, [0], []), g.constant(T.INT8, [0], [])
+    values, weights, halves = None, None, []
+    for second in (False, True):  # the two differ, or the runtime would merge them
+        if values is None or name == "shared-zero-point":
+            values = g.constant(T.INT8, [127] * 24, [6, 1, 2, 2])
+        if weights is None or name != "shared-dequantiser":
+            weights = g("DequantizeLinear", values, one, none)
+        pixels = g("DequantizeLinear", g("QuantizeLinear", g("Abs", "x") if second else "x", one, byte), one, byte)
+        halves.append(g("DequantizeLinear", g("QuantizeLinear", g("Conv", pixels, weights), step, byte), step, byte))
+    g("Reshape", g("Concat", *halves, axis=1), g.ints(0, 6, 2), out="output")
+    g.save(name, [("x", T.FLOAT, ["n", 1, 2, 2])], [("output", T.FLOAT, ["n", 6, 2])])
+
+
 if __name__ == "__main__":
     found()
     types("types", T.FLOAT16, T.DOUBLE, T.INT64, T.INT32)
@@ -163,3 +180,5 @@ if __name__ == "__main__":
     scalar("scalar-unsaid", None, squeeze=True)
     sizes()
     eight_bits()
+    for name in ("shared-zero-point", "shared-weights", "shared-dequantiser"):
+        shared(name)

@@ -178,7 +178,7 @@ FIXTURES = {
     # As 2.0 to 2.5.0 declare them: the outputs' batch is 1, the input's is open.
     "anomalib2": graph(
         [images("batch_size", name="input")],
-        [("pred_score", F, [1, 1], ""), ("pred_label", B, [1, 1], ""), ("anomaly_map", F, [1, 1, 64, 64], ""), ("pred_mask", B, [1, 1, 64, 64], "")]),
+        [("pred_score", F, [1, 1], "Clip"), ("pred_label", B, [1, 1], ""), ("anomaly_map", F, [1, 1, 64, 64], "Clip"), ("pred_mask", B, [1, 1, 64, 64], "")]),
     "peak-grid": graph(
         [images("batch")], [("scores", F, ["batch", 3, 16, 16], "Sigmoid"), ("boxes", F, ["batch", 4, 16, 16], "")]),
     "peak-grid-gray": graph(

@@ -22,5 +22,5 @@ output:
   tensors: UNKNOWN # UNKNOWN: {scores: score} for classifier, {score: score} for anomaly
   normalization: UNKNOWN # UNKNOWN: the values of anomalib's metadata.json: {image_threshold: .., pred_scores.min: .., pred_scores.max: ..}, and with a map pixel_threshold, anomaly_maps.min and anomaly_maps.max for anomaly; remove it for classifier
   activation: UNKNOWN # UNKNOWN: none for classifier; remove it for anomaly
-labels: UNKNOWN # UNKNOWN: the name of the one class, as in [scratch] for classifier, [anomaly] for anomaly
+labels: UNKNOWN # UNKNOWN: what a score of 0 means, then what 1 means, as in [defective, good]; two names need output.binary: true for classifier, [anomaly] for anomaly
 batch_sizes: [1] # known: the batch of the graph's input "input" [1,3,64,64] is fixed

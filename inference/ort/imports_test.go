@@ -1,0 +1,196 @@
+package ort
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx/onnxtest"
+	"github.com/assay-vision/assay/models/proposal"
+)
+
+// proposed returns the manifest that an import writes, with the pixel values that a person would state.
+func proposed(t *testing.T, g *onnxtest.Graph, o proposal.Options) string {
+	t.Helper()
+	file, err := models.CheckGraph(g.File(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proposal.Propose(file, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.NewReplacer("color: UNKNOWN", "color: rgb", "resize: UNKNOWN", "resize: stretch", "scale: UNKNOWN",
+		"scale: 1", "mean: UNKNOWN", "mean: [0]", "std: UNKNOWN", "std: [1]").Replace(string(p.Manifest("test")))
+}
+
+func modelOf(t *testing.T, g *onnxtest.Graph, manifest string) *models.Model {
+	t.Helper()
+	files := fstest.MapFS{"m/1/model.onnx": {Data: g.File(t)}, "m/1/model.yaml": {Data: []byte(manifest)}}
+	repo, err := models.Open(models.Root{Name: "test", FS: files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := repo.Get("m", "1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// seeSpot shows a model a black input with one green pixel at x, y. The frame has ten times the input's size.
+func seeSpot(t *testing.T, m *models.Model, x, y int) decode.Answer {
+	t.Helper()
+	in := m.Manifest.Inputs[0]
+	pixels := make([]float32, 3*in.Width*in.Height)
+	if in.Layout == models.NHWC {
+		pixels[(y*in.Width+x)*3+1] = 0.75
+	} else {
+		pixels[(in.Height+y)*in.Width+x] = 0.75
+	}
+	b := lease(t, open(t, newRuntime(t, Config{}), m), 1)
+	defer b.Release()
+	d, err := decode.New(m.Manifest)
+	if err != nil {
+		t.Fatal(err)
+	}
+	place := inspection.Placement{ScaleX: 0.1, ScaleY: 0.1, Width: 10 * in.Width, Height: 10 * in.Height}
+	answer, err := d.Decode(run(t, b, pixels), 0, place)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return answer
+}
+
+func TestImportedExportsFindTheSpot(t *testing.T) {
+	spot := inspection.Box{X1: 100, Y1: 60, X2: 110, Y2: 70}
+	whole := inspection.Box{X2: 320, Y2: 320}
+	classify := proposal.Options{Labels: []string{"good", "scratch"}}
+	sigmoid := func(g *onnxtest.Graph, x string) string { // 0.75 becomes 0.9241, and 0 next to nothing
+		return g.Op("Sigmoid", nil, g.Op("Mul", nil, g.Op("Sub", nil, x, g.Floats(0.5)), g.Floats(10)))
+	}
+	top := func(g *onnxtest.Graph, x string) string { return g.Op("Flatten", nil, g.Max(x, 1, 2, 3)) }
+	for name, c := range map[string]struct {
+		build   func(g *onnxtest.Graph)
+		options proposal.Options
+		want    inspection.Candidate
+	}{
+		"a centre crop": {
+			func(g *onnxtest.Graph) { g.Anomalib(g.Crop(g.Input("input", "float32", -1, 3, 32, 32), 2, 30), 28) },
+			proposal.Options{}, inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
+		},
+		"a resize and a crop, the size open": {
+			func(g *onnxtest.Graph) {
+				g.Anomalib(g.Crop(g.Resize(g.Input("input", "float32", -1, 3, -1, -1), 32), 2, 30), 28)
+			},
+			proposal.Options{Width: 320, Height: 320}, inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
+		},
+		"a resize and a crop, the size fixed, in float16": {
+			func(g *onnxtest.Graph) {
+				x := g.Op("Cast", onnxtest.Attributes{"to": 1}, g.Input("input", "float16", -1, 3, 256, 256))
+				g.Anomalib(g.Crop(g.Resize(x, 32), 2, 30), 28)
+			},
+			proposal.Options{}, inspection.Candidate{Class: "anomaly", Score: 0.75, Box: spot},
+		},
+		"one sigmoid that means good": {
+			func(g *onnxtest.Graph) {
+				dark := g.Op("Sub", nil, g.Floats(1), top(g, g.Input("x", "float32", -1, 32, 32, 3)))
+				g.Output("dense", sigmoid(g, dark), -1, 1)
+			},
+			proposal.Options{Labels: []string{"defective", "good"}},
+			inspection.Candidate{Class: "defective", Score: 0.9241, Box: whole},
+		},
+		"one mask, channels last": {
+			func(g *onnxtest.Graph) {
+				g.Output("mask", sigmoid(g, g.Max(g.Input("x", "float32", -1, 16, 32, 3), 3)), -1, 16, 32, 1)
+			},
+			proposal.Options{Task: models.TaskSegment, Labels: []string{"scratch"}},
+			inspection.Candidate{Class: "scratch", Score: 0.9241, Box: spot},
+		},
+		"three masks, channels last": {
+			func(g *onnxtest.Graph) {
+				g.Output("mask", sigmoid(g, g.Input("x", "float32", -1, -1, -1, 3)), -1, -1, -1, 3)
+			},
+			proposal.Options{Labels: []string{"red", "green", "blue"}, Width: 32, Height: 16},
+			inspection.Candidate{Class: "green", Score: 0.9241, Box: spot},
+		},
+		"an open channel axis": {
+			func(g *onnxtest.Graph) {
+				g.Output("y", sigmoid(g, top(g, g.Input("pixel_values", "float32", -1, -1, 32, 32))), -1, 1)
+			},
+			classify, inspection.Candidate{Class: "scratch", Score: 0.9241, Box: whole},
+		},
+		"a float16 input": {
+			func(g *onnxtest.Graph) {
+				x := g.Op("Cast", onnxtest.Attributes{"to": 1}, g.Input("images", "float16", 1, 3, 32, 32))
+				g.Output("y", sigmoid(g, top(g, x)), 1, 1)
+			},
+			classify, inspection.Candidate{Class: "scratch", Score: 0.9241, Box: whole},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var g onnxtest.Graph
+			c.build(&g)
+			answer := seeSpot(t, modelOf(t, &g, proposed(t, &g, c.options)), 10, 6)
+			if len(answer.Candidates) == 0 {
+				t.Fatalf("got no candidate, want %+v", c.want)
+			}
+			got := answer.Candidates[0]
+			if got.Class != c.want.Class || got.Box != c.want.Box || math.Abs(got.Score-c.want.Score) > 1e-3 {
+				t.Errorf("got %+v, want %+v", got, c.want)
+			}
+			crop := inspection.Box{X1: 20, Y1: 20, X2: 300, Y2: 300}
+			if answer.Heatmap != nil && answer.Heatmap.Area != crop {
+				t.Errorf("the heatmap lies at %v, want %v", answer.Heatmap.Area, crop)
+			}
+		})
+	}
+}
+
+func TestAManifestThatHidesACropIsRefused(t *testing.T) {
+	var g onnxtest.Graph
+	g.Anomalib(g.Crop(g.Input("input", "float32", -1, 3, 32, 32), 2, 30), 28)
+	manifest := proposed(t, &g, proposal.Options{})
+	if !strings.Contains(manifest, "the rim is not inspected: 6.2 % of the width on the left") {
+		t.Errorf("got\n%s\nwant the rim named", manifest)
+	}
+	m := modelOf(t, &g, manifest)
+	tiled := &inspection.Recipe{Tiling: inspection.Tiling{Width: 32, Height: 32}}
+	if err := inference.Check(tiled, m); err == nil || !strings.Contains(err.Error(), "the rim of each tile") {
+		t.Errorf("with tiles: got %v, want a refusal", err)
+	}
+	m = altered(m, func(m *models.Manifest) { m.Output.MapArea = nil })
+	_, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.Opening{})
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "write [2, 2, 30, 30]") {
+		t.Errorf("without map_area: got %v, want ErrInvalid with the area", err)
+	}
+}
+
+func TestAGraphThatCannotScoreIsRefused(t *testing.T) {
+	m := modelOf(t, onnxtest.YOLO(2.86), proposed(t, onnxtest.YOLO(0), proposal.Options{}))
+	var coarse *models.ScoreStepError
+	if _, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.Opening{}); !errors.As(err, &coarse) {
+		t.Errorf("got %v, want the step refused", err)
+	}
+}
+
+// Only x86 without VNNI converts the weights, and so fails on shared ones. The sums must stay exact too.
+func TestSharedInt8WeightsLoad(t *testing.T) {
+	for _, graph := range []string{"shared-zero-point", "shared-weights", "shared-dequantiser"} {
+		t.Run(graph, func(t *testing.T) {
+			b := lease(t, open(t, newRuntime(t, Config{}), eightBits(t, graph)), 1)
+			defer b.Release()
+			got := run(t, b, []float32{255, 255, 255, 255})[0].Data
+			if want := slices.Repeat([]float32{4 * 255 * 127}, 12); !slices.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		})
+	}
+}

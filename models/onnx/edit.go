@@ -1,0 +1,215 @@
+package onnx
+
+import (
+	"fmt"
+	"slices"
+)
+
+// editGraph returns a copy of a file in which edit has replaced each field of the main graph. edit gets the field and
+// returns the encoded fields that take its place: f.raw keeps it.
+func editGraph(file []byte, edit func(f field) ([]byte, error)) ([]byte, error) {
+	var out []byte
+	err := each(file, func(f field) error {
+		if f.number != modelGraphField {
+			out = append(out, f.raw...)
+			return nil
+		}
+		graph := make([]byte, 0, len(f.body))
+		err := each(f.body, func(f field) error {
+			fields, err := edit(f)
+			graph = append(graph, fields...)
+			return err
+		})
+		out = appendBody(out, modelGraphField, graph)
+		return err
+	})
+	return out, err
+}
+
+// texts returns the values of a string field of a message that Read has taken.
+func texts(message []byte, number uint64) (all []string) {
+	_ = each(message, func(f field) error { // Read has found it whole
+		if f.number == number {
+			all = append(all, string(f.body))
+		}
+		return nil
+	})
+	return all
+}
+
+// lastText returns the value of a string field that is not repeated.
+func lastText(message []byte, number uint64) string {
+	all := append([]string{""}, texts(message, number)...)
+	return all[len(all)-1]
+}
+
+// withTexts returns a copy of a message that Read has taken, with other values of a string field.
+func withTexts(message []byte, number uint64, values ...string) (out []byte) {
+	_ = each(message, func(f field) error { // Read has found it whole
+		if f.number != number {
+			out = append(out, f.raw...)
+		}
+		return nil
+	})
+	for _, v := range values {
+		out = appendText(out, number, v)
+	}
+	return out
+}
+
+// CastInput returns a copy of a file that Read has taken, in which a float16 input is fed by a new float32 input
+// called from.
+func CastInput(file []byte, input Tensor, from string) ([]byte, error) {
+	const float16 = 10 // TensorProto.DataType
+	cast := Node{Op: "Cast", Inputs: []string{from}, Outputs: []string{input.Name}}
+	cast.Attributes = map[string]any{"to": float16}
+	added := Extension{Nodes: []Node{cast}, Inputs: []Tensor{{Name: from, Type: "float32", Shape: input.Shape}}}
+	return editGraph(file, func(f field) ([]byte, error) {
+		if f.number == graphInputField && lastText(f.body, valueInfoNameField) == input.Name {
+			return added.nodes() // ONNX Runtime sorts the nodes
+		}
+		return f.raw, nil
+	})
+}
+
+// SkipResize returns a copy of a file that Read has taken, without the resize that p has found. input takes the place
+// of the image input of its name, and must have the size p.Resized.
+func SkipResize(file []byte, p Preprocessing, input Tensor) ([]byte, error) {
+	onPath := map[string]*node{}
+	for _, n := range p.upToResized {
+		onPath[n.outputs[0]] = n
+	}
+	return editGraph(file, func(f field) ([]byte, error) {
+		switch f.number {
+		case graphInputField:
+			if lastText(f.body, valueInfoNameField) == input.Name {
+				return Extension{Inputs: []Tensor{input}}.nodes()
+			}
+		case graphValueInfoField: // it has the old size
+			if name := lastText(f.body, valueInfoNameField); onPath[name] != nil || name == input.Name {
+				return nil, nil
+			}
+		case graphNodeField:
+			if n := onPath[lastText(f.body, nodeOutputField)]; n != nil && (n.op == "Resize" || n.op == "Reshape") {
+				return Extension{Nodes: []Node{{Op: "Identity", Inputs: n.inputs[:1], Outputs: n.outputs}}}.nodes()
+			}
+		}
+		return f.raw, nil
+	})
+}
+
+// int8Weights gives, for each operator with 8-bit weights, the inputs that are the weights and their zero point.
+var int8Weights = map[string][2]int{
+	"DequantizeLinear":      {0, 2},
+	"QLinearConv":           {3, 5},
+	"QLinearMatMul":         {3, 5},
+	"QGemm":                 {3, 5},
+	"MatMulInteger":         {1, 3},
+	"MatMulIntegerToFloat":  {1, 5},
+	"DynamicQuantizeMatMul": {1, 3},
+	"QAttention":            {1, 7},
+}
+
+// UnshareWeights returns a file that Read has taken, with a copy of its int8 weights and their zero point for each
+// operator that uses them. The graph computes the same. Where nothing is shared, the answer is the file itself.
+func UnshareWeights(file []byte, m *Model) ([]byte, error) {
+	if !slices.ContainsFunc(m.Operators, func(o Operator) bool { return int8Weights[o.Name] != [2]int{} }) {
+		return file, nil
+	}
+	u := unsharer{tensors: map[string][]byte{}, dequantizers: map[string][]byte{}, used: map[string]bool{}}
+	if _, err := editGraph(file, u.collect); err != nil {
+		return nil, err
+	}
+	out, err := editGraph(file, u.edit)
+	if err != nil || u.copies == 0 {
+		return file, err
+	}
+	return out, nil
+}
+
+// maxCopied bounds the bytes that UnshareWeights adds.
+const maxCopied = 256 << 20
+
+type unsharer struct {
+	tensors      map[string][]byte // the int8 constants, each a TensorProto
+	dequantizers map[string][]byte // the nodes that dequantise them, by output
+	used         map[string]bool
+	added        []byte // fields that go before the current node
+	copies       int
+	copied       int // bytes
+}
+
+// collect notes the int8 constants, whether they are initialisers or Constant nodes.
+func (u *unsharer) collect(f field) ([]byte, error) {
+	note := func(name string, tensor []byte) error {
+		return each(tensor, func(f field) error {
+			if f.number == tensorTypeField && elementType(f.value) == "int8" {
+				u.tensors[name] = tensor
+			}
+			return nil
+		})
+	}
+	switch {
+	case f.number == graphInitializerField:
+		return nil, note(lastText(f.body, tensorNameField), f.body)
+	case f.number == graphNodeField && lastText(f.body, nodeOpField) == "Constant":
+		value := lastText([]byte(lastText(f.body, nodeAttributeField)), attributeTensorField)
+		return nil, note(lastText(f.body, nodeOutputField), []byte(value))
+	}
+	return nil, nil
+}
+
+func (u *unsharer) edit(f field) ([]byte, error) {
+	if f.number != graphNodeField {
+		return f.raw, nil
+	}
+	u.added = nil
+	n := u.ownInputs(f.body)
+	if u.copied += len(u.added); u.copied > maxCopied {
+		return nil, fmt.Errorf("copies of its shared int8 weights exceed %d bytes: export it in float32", maxCopied)
+	}
+	return appendBody(u.added, graphNodeField, n), nil
+}
+
+// ownInputs returns a node whose weights no node before it has used.
+func (u *unsharer) ownInputs(n []byte) []byte {
+	op := lastText(n, nodeOpField)
+	inputs := texts(n, nodeInputField)
+	at, quantised := int8Weights[op]
+	hasWeights := quantised && at[0] < len(inputs) && u.tensors[inputs[at[0]]] != nil
+	for i, name := range inputs {
+		isWeight := hasWeights && slices.Contains(at[:], i) && u.tensors[name] != nil
+		switch {
+		case !isWeight && u.dequantizers[name] == nil:
+		case !u.used[name]:
+			u.used[name] = true
+		case u.copied+len(u.added) <= maxCopied:
+			inputs[i] = u.duplicate(name)
+		}
+	}
+	if output := lastText(n, nodeOutputField); hasWeights && op == "DequantizeLinear" {
+		u.dequantizers[output] = n
+	}
+	return withTexts(n, nodeInputField, inputs...)
+}
+
+// duplicate adds a copy of a constant or of its dequantiser, and returns the copy's name. ONNX Runtime would copy a
+// shared dequantiser itself, and leave the weights shared.
+func (u *unsharer) duplicate(name string) string {
+	u.copies++
+	other := fmt.Sprintf("assay/copy%d", u.copies)
+	if tensor := u.tensors[name]; tensor != nil {
+		u.added = appendBody(u.added, graphInitializerField, withTexts(tensor, tensorNameField, other))
+		return other
+	}
+	n := u.dequantizers[name]
+	inputs := texts(n, nodeInputField)
+	for i, in := range inputs {
+		if u.tensors[in] != nil {
+			inputs[i] = u.duplicate(in)
+		}
+	}
+	n = withTexts(withTexts(n, nodeInputField, inputs...), nodeOutputField, other)
+	u.added = appendBody(u.added, graphNodeField, withTexts(n, nodeNameField, other))
+	return other
+}

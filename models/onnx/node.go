@@ -1,0 +1,197 @@
+package onnx
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// Field numbers of onnx.proto.
+const (
+	modelGraphField = 7
+
+	graphNodeField        = 1
+	graphInitializerField = 5
+	graphInputField       = 11
+	graphValueInfoField   = 13
+
+	nodeInputField     = 1
+	nodeOutputField    = 2
+	nodeNameField      = 3
+	nodeOpField        = 4
+	nodeAttributeField = 5
+	nodeDomainField    = 7
+
+	attributeNameField   = 1
+	attributeFloatField  = 2
+	attributeIntField    = 3
+	attributeTextField   = 4
+	attributeTensorField = 5
+	attributeFloatsField = 7
+	attributeIntsField   = 8
+
+	tensorTypeField   = 2
+	tensorFloatsField = 4
+	tensorInt32sField = 5
+	tensorInt64sField = 7
+	tensorNameField   = 8
+	tensorRawField    = 9
+
+	valueInfoNameField = 1
+)
+
+// maxConstant is the most values that are kept of a tensor or an attribute. Shapes, scales and conditions have few;
+// weights are not kept.
+const maxConstant = 16
+
+// node is an operator of the main graph, with what is known of it before the graph runs.
+type node struct {
+	op      string // as Operator.String writes it
+	inputs  []string
+	outputs []string
+	numbers map[string][]float64 // attributes that hold a few numbers
+	mode    string               // the attribute of that name
+}
+
+// input returns the name of an input, or "" where an optional one is left out.
+func (n *node) input(i int) string {
+	if i >= len(n.inputs) {
+		return ""
+	}
+	return n.inputs[i]
+}
+
+// keptAttributes are those that this package looks at.
+var keptAttributes = []string{
+	"value", "value_float", "value_floats", "value_int", "value_ints",
+	"axes", "perm", "starts", "ends", "start", "end", "to", "antialias", "keep_aspect_ratio_policy",
+}
+
+// readAttribute keeps an AttributeProto if it is one of keptAttributes, or the mode.
+func (n *node) readAttribute(b []byte) error {
+	var name, text []byte
+	var values []float64
+	err := each(b, func(f field) error {
+		switch f.number {
+		case attributeNameField:
+			name = f.body
+		case attributeTextField:
+			text = f.body
+		case attributeFloatField, attributeFloatsField:
+			values = appendFloats(values, f)
+		case attributeIntField, attributeIntsField:
+			values = appendVarints(values, f)
+		case attributeTensorField:
+			values = smallTensor(f.body)
+		}
+		return nil
+	})
+	switch key := string(name[:min(len(name), 32)]); {
+	case key == "mode":
+		n.mode = string(text[:min(len(text), 32)])
+	case !slices.Contains(keptAttributes, key) || len(values) > maxConstant || string(text) == "stretch":
+	case n.numbers == nil:
+		n.numbers = map[string][]float64{key: values}
+	default:
+		n.numbers[key] = values
+	}
+	return err
+}
+
+// smallTensor returns the values of a TensorProto, or nil where it has more than maxConstant or a type that no
+// shape, scale or condition has.
+func smallTensor(b []byte) []float64 {
+	var kind string
+	var raw []byte
+	var values []float64
+	err := each(b, func(f field) error {
+		switch f.number {
+		case tensorTypeField:
+			kind = elementType(f.value)
+		case tensorRawField:
+			raw = f.body
+		case tensorFloatsField:
+			values = appendFloats(values, f)
+		case tensorInt32sField, tensorInt64sField:
+			values = appendVarints(values, f)
+		}
+		return nil
+	})
+	size := map[string]int{"bool": 1, "float16": 2, "float32": 4, "int32": 4, "float64": 8, "int64": 8}[kind]
+	if err != nil || size == 0 || len(raw)%size != 0 || len(values)+len(raw)/size > maxConstant {
+		return nil
+	}
+	if kind == "float16" { // outside raw data, its bits stand in a list of integers
+		for i, v := range values {
+			values[i] = halfFloat(uint16(int64(v) & math.MaxUint16))
+		}
+	}
+	for v := range slices.Chunk(raw, size) {
+		values = append(values, rawValue(kind, v))
+	}
+	return values
+}
+
+// rawValue decodes one little-endian element.
+func rawValue(kind string, b []byte) float64 {
+	switch kind {
+	case "float16":
+		return halfFloat(binary.LittleEndian.Uint16(b))
+	case "float32":
+		return float64(math.Float32frombits(binary.LittleEndian.Uint32(b)))
+	case "float64":
+		return math.Float64frombits(binary.LittleEndian.Uint64(b))
+	case "int32":
+		return float64(int32(binary.LittleEndian.Uint32(b)))
+	case "int64":
+		return float64(int64(binary.LittleEndian.Uint64(b)))
+	}
+	return float64(b[0])
+}
+
+// halfFloat decodes an IEEE 754 binary16: a sign, 5 bits of exponent and 10 of fraction.
+func halfFloat(bits uint16) float64 {
+	exponent := int(bits >> 10 & 0x1f)
+	fraction := float64(bits & 0x3ff)
+	v := math.Ldexp(1024+fraction, exponent-25)
+	switch {
+	case exponent == 0:
+		v = math.Ldexp(fraction, -24)
+	case exponent == 0x1f && fraction == 0:
+		v = math.Inf(1)
+	case exponent == 0x1f:
+		v = math.NaN()
+	}
+	if bits>>15 == 1 {
+		return -v
+	}
+	return v
+}
+
+// appendFloats appends a float32 field, packed or not. It stops beyond maxConstant values.
+func appendFloats(values []float64, f field) []float64 {
+	b := f.body
+	if !f.isBody {
+		b = f.raw[max(len(f.raw)-4, 0):]
+	}
+	for ; len(b) >= 4 && len(values) <= maxConstant; b = b[4:] {
+		values = append(values, rawValue("float32", b))
+	}
+	return values
+}
+
+// appendVarints appends an integer field, packed or not. It stops beyond maxConstant values.
+func appendVarints(values []float64, f field) []float64 {
+	if !f.isBody && len(values) <= maxConstant {
+		return append(values, float64(int64(f.value)))
+	}
+	for b := f.body; len(values) <= maxConstant; {
+		v, n := binary.Uvarint(b)
+		if n <= 0 {
+			break
+		}
+		values = append(values, float64(int64(v)))
+		b = b[n:]
+	}
+	return values
+}

@@ -1,0 +1,191 @@
+package onnx
+
+import (
+	"image"
+	"math"
+	"slices"
+)
+
+// Preprocessing is what a graph does to the geometry of an image before its network sees it.
+type Preprocessing struct {
+	// Resized is the size in px to which the graph first brings the image. It is zero where the graph does not.
+	Resized image.Point
+	// Linear says that this resize is bilinear without antialiasing.
+	Linear bool
+	// Crop is what the graph then cuts out, in px of an image of size Full. It is empty where the graph keeps all.
+	Crop image.Rectangle
+	Full image.Point
+
+	upToResized []*node // from the input to that resize
+}
+
+// The axes of an NCHW tensor.
+const (
+	channelAxis = 1
+	heightAxis  = 2
+	widthAxis   = 3
+	imageRank   = 4
+)
+
+// Preprocessing follows an image input of four axes through a graph's first operators, as long as each is the only one
+// to read the pixels and is a resize, a crop, or a change of values or layout. size is that of the input in px, with 0
+// for a side that is not known.
+func (m *Model) Preprocessing(input string, channelsLast bool, size image.Point) Preprocessing {
+	readers := map[string][]*node{}
+	for name, n := range m.nodes {
+		if name != n.outputs[0] || n.op == "Shape" || n.op == "Size" {
+			continue
+		}
+		for _, in := range n.inputs {
+			readers[in] = append(readers[in], n)
+		}
+	}
+	w := imageWalk{constants: newFolder(m), channelsLast: channelsLast, width: side(size.X), height: side(size.Y)}
+	w.Full = size
+	var path []*node
+	for name := input; len(path) < maxTrace && len(readers[name]) == 1; {
+		n := readers[name][0]
+		w.constants.shapes[name] = w.shape()
+		clear(w.constants.folded) // more may be known with this shape
+		if !w.step(n, name) {
+			break
+		}
+		path = append(path, n)
+		if w.Resized != (image.Point{}) && w.upToResized == nil {
+			w.upToResized = slices.Clone(path)
+		}
+		name = n.outputs[0]
+	}
+	if w.Crop.Size() == w.Full {
+		w.Crop = image.Rectangle{}
+	}
+	return w.Preprocessing
+}
+
+// side returns a length in px, NaN for one that is not known.
+func side(px int) float64 {
+	if px < 1 {
+		return math.NaN()
+	}
+	return float64(px)
+}
+
+// isSide reports whether a number is a known length in px.
+func isSide(v float64) bool { return v >= 1 && v <= math.MaxInt32 }
+
+// imageWalk is the image on its way through the first operators.
+type imageWalk struct {
+	Preprocessing
+	constants     *folder
+	channelsLast  bool
+	width, height float64 // px; NaN: open
+}
+
+// axes returns where the height and the width are.
+func (w *imageWalk) axes() (height, width int) {
+	if w.channelsLast {
+		return heightAxis - 1, widthAxis - 1
+	}
+	return heightAxis, widthAxis
+}
+
+func (w *imageWalk) shape() []float64 {
+	shape := slices.Repeat([]float64{math.NaN()}, imageRank)
+	y, x := w.axes()
+	shape[y] = w.height
+	shape[x] = w.width
+	return shape
+}
+
+// step follows the image, a tensor of that name, through a node. It reports false where the network begins.
+func (w *imageWalk) step(n *node, name string) bool {
+	switch n.op {
+	case "Identity", "Cast", "Clip", "QuantizeLinear", "DequantizeLinear":
+		return true
+	case "Add", "Sub", "Mul", "Div":
+		return w.constants.value(n.input(0)) != nil || w.constants.value(n.input(1)) != nil
+	case "Transpose": // as converters from TensorFlow put around their operators
+		toLast, toFirst := []float64{0, 2, 3, channelAxis}, []float64{0, 3, 1, 2}
+		w.channelsLast = !w.channelsLast
+		return slices.Equal(n.numbers["perm"], map[bool][]float64{true: toLast, false: toFirst}[w.channelsLast])
+	case "Reshape": // torchvision's resize has one before and one behind it that change nothing
+		return n.input(0) == name && w.keepsSides(w.constants.value(n.input(1)))
+	case "Resize":
+		return n.input(0) == name && w.resize(n)
+	case "Slice":
+		return n.input(0) == name && w.slice(n)
+	}
+	return false
+}
+
+// keepsSides reports whether a Reshape to a shape leaves the image's sides as they are.
+func (w *imageWalk) keepsSides(shape []float64) bool {
+	same := func(a, b float64) bool { return a == b || a == 0 || math.IsNaN(a) && math.IsNaN(b) }
+	y, x := w.axes()
+	return len(shape) == imageRank && same(shape[y], w.height) && same(shape[x], w.width)
+}
+
+// resize follows the first Resize, if it comes before any crop.
+func (w *imageWalk) resize(n *node) bool {
+	_, keepsRatio := n.numbers["keep_aspect_ratio_policy"]
+	if keepsRatio || w.Resized != (image.Point{}) || !w.Crop.Empty() {
+		return false
+	}
+	sizes := w.byAxis(w.constants.value(n.input(3)), n.numbers["axes"])
+	if sizes == nil {
+		scales := w.byAxis(w.constants.value(n.input(min(2, len(n.inputs)-1))), n.numbers["axes"])
+		sizes = apply(scales, w.shape(), func(scale, px float64) float64 { return math.Floor(scale * px) })
+	}
+	y, x := w.axes()
+	if len(sizes) != imageRank || !isSide(sizes[y]) || !isSide(sizes[x]) {
+		return false
+	}
+	w.width = sizes[x]
+	w.height = sizes[y]
+	w.Resized = image.Pt(int(w.width), int(w.height))
+	w.Full = w.Resized
+	w.Linear = n.mode == "linear" && first(n.numbers["antialias"], 0) == 0
+	return true
+}
+
+// byAxis spreads values that are given for some axes over all four, with NaN for the others.
+func (*imageWalk) byAxis(values, axes []float64) []float64 {
+	if axes == nil || len(axes) != len(values) {
+		return values
+	}
+	all := slices.Repeat([]float64{math.NaN()}, imageRank)
+	for i, axis := range axes {
+		if axis >= -imageRank && axis < imageRank {
+			all[int(axis+imageRank)%imageRank] = values[i]
+		}
+	}
+	return all
+}
+
+// slice follows a Slice. One of the batch or the channels cuts nothing off the image.
+func (w *imageWalk) slice(n *node) bool {
+	starts, ends, axes := w.constants.bounds(n)
+	if starts == nil || !isSide(w.width) || !isSide(w.height) {
+		return false
+	}
+	starts, ends = w.byAxis(starts, axes), w.byAxis(ends, axes)
+	cut := func(axis int, length float64) (from, to int) {
+		if math.IsNaN(starts[axis]) || math.IsNaN(ends[axis]) {
+			return 0, int(length)
+		}
+		return int(clampIndex(starts[axis], length)), int(clampIndex(ends[axis], length))
+	}
+	var r image.Rectangle
+	y, x := w.axes()
+	r.Min.X, r.Max.X = cut(x, w.width)
+	r.Min.Y, r.Max.Y = cut(y, w.height)
+	if r.Empty() {
+		return false
+	}
+	if r.Dx() < int(w.width) || r.Dy() < int(w.height) {
+		w.Crop = r.Add(w.Crop.Min)
+	}
+	w.width = float64(r.Dx())
+	w.height = float64(r.Dy())
+	return true
+}

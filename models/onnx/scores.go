@@ -1,0 +1,108 @@
+package onnx
+
+import "slices"
+
+// shapers change the form or the precision of a tensor, and not what its values mean.
+var shapers = []string{
+	"Identity", "Reshape", "Flatten", "Squeeze", "Unsqueeze", "Transpose", "Cast", "QuantizeLinear", "DequantizeLinear",
+}
+
+// selectors give some of the values of their first input, or values between them.
+var selectors = []string{
+	"Slice", "Split", "Gather", "GatherElements", "GatherND", "TopK", "ReduceMax", "GlobalMaxPool", "MaxPool",
+	"Expand", "Tile", "Pad", "Resize",
+}
+
+// probabilities are the operators whose values lie in 0..1.
+var probabilities = []string{
+	"Sigmoid", "HardSigmoid", "Softmax", "com.microsoft.QLinearSigmoid", "com.microsoft.QLinearSoftmax",
+}
+
+// Maker returns the standard operator that computes an output's values, such as Softmax. It looks through operators
+// that only change shape or precision, and through a Where whose condition is constant. It is "" where nothing in the
+// main graph makes the output.
+func (m *Model) Maker(output string) string {
+	constants := newFolder(m)
+	name := output
+	for range maxTrace {
+		n := m.nodes[name]
+		switch {
+		case n == nil:
+			return ""
+		case slices.Contains(shapers, n.op):
+			name = n.input(0)
+		case n.op != "Where" || len(constants.value(n.input(0))) != 1:
+			return n.op
+		case constants.value(n.input(0))[0] != 0:
+			name = n.input(1)
+		default:
+			name = n.input(2)
+		}
+	}
+	return ""
+}
+
+// ScoreStep returns the largest quantisation step to which the scores in an output are rounded, or 0 where the file
+// shows none. The output may hold boxes too. A step counts if all its values pass it, or those of a Sigmoid or Softmax.
+func (m *Model) ScoreStep(output string) float64 {
+	t := stepTracer{constants: newFolder(m), seen: map[string]steps{}}
+	s := t.steps(output, 0)
+	return max(s.all, s.scores)
+}
+
+// steps are the largest quantisation steps that the values of a tensor have passed.
+type steps struct {
+	all       float64 // every value
+	scores    float64 // the probabilities among them
+	hasScores bool
+}
+
+type stepTracer struct {
+	constants *folder
+	seen      map[string]steps
+}
+
+func (t *stepTracer) steps(name string, depth int) steps {
+	n := t.constants.model.nodes[name]
+	s, seen := t.seen[name]
+	if seen || n == nil || depth > maxTrace {
+		return s
+	}
+	t.seen[name] = s // ends a circle
+	switch {
+	case slices.Contains(probabilities, n.op):
+		s.hasScores = true
+	case n.op == "Concat":
+		s = t.joined(n.inputs, depth)
+	case n.op == "com.microsoft.QLinearConcat": // its scale and zero point, then each tensor with its own
+		var tensors []string
+		for i := 2; i < len(n.inputs); i += 3 {
+			tensors = append(tensors, n.inputs[i])
+		}
+		s = t.joined(tensors, depth)
+	case n.op == "TopK" && name != n.outputs[0]: // indices
+	case slices.Contains(shapers, n.op) || slices.Contains(selectors, n.op):
+		s = t.steps(n.input(0), depth+1)
+	}
+	if n.op == "QuantizeLinear" || n.op == "DequantizeLinear" {
+		// With a scale for each row, the finest may be that of the scores.
+		if scale := t.constants.value(n.input(1)); len(scale) > 0 {
+			s.all = max(s.all, slices.Min(scale))
+			s.scores = max(s.scores, slices.Min(scale)*truth(s.hasScores))
+		}
+	}
+	t.seen[name] = s
+	return s
+}
+
+func (t *stepTracer) joined(tensors []string, depth int) (s steps) {
+	for i, name := range tensors {
+		one := t.steps(name, depth+1)
+		if i == 0 || one.all < s.all {
+			s.all = one.all
+		}
+		s.scores = max(s.scores, one.scores)
+		s.hasScores = s.hasScores || one.hasScores
+	}
+	return s
+}

@@ -1,0 +1,153 @@
+package models
+
+import (
+	"fmt"
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// maxScoreStep is the coarsest quantisation that scores of 0..1 may have. With an 8-bit scale of their own they have
+// 0.004. With the scale of boxes in px they have the input's side / 255, which is 0.125 for an input of only 32 px.
+const maxScoreStep = 0.05
+
+// ScoreStepError says that a quantised graph rounds its scores so coarsely that it misses defects. It wraps
+// inspection.ErrInvalid.
+type ScoreStepError struct {
+	Output string  // the graph's name of it
+	Step   float64 // of scores of 0..1
+}
+
+func (e *ScoreStepError) Error() string {
+	return fmt.Sprintf("output %.60q is quantised in steps of %.3g, so every score below %.3g becomes 0 and "+
+		"defects pass: quantise again without the nodes that join scores and boxes (nodes_to_exclude), "+
+		"or use the float graph",
+		e.Output, e.Step, e.Step/2)
+}
+
+func (*ScoreStepError) Unwrap() error { return inspection.ErrInvalid }
+
+// CheckScoreStep returns a *ScoreStepError if a graph quantises the outputs that hold scores too coarsely. Logits may
+// have any step, and are not checked.
+func (o Output) CheckScoreStep(file *onnx.Model) error {
+	if o.Activation == ActivationSigmoid || o.Activation == ActivationSoftmax {
+		return nil
+	}
+	for _, role := range []string{RoleOutput, RoleScores, RoleDets, RoleScore, RoleMap} {
+		step := file.ScoreStep(o.Tensors[role])
+		if n := o.Normalization; n != nil && role == RoleScore {
+			step /= n.PredScoresMax - n.PredScoresMin
+		} else if n != nil && step > 0 {
+			step /= n.MapsMax - n.MapsMin
+		}
+		if step > maxScoreStep {
+			return &ScoreStepError{Output: o.Tensors[role], Step: step}
+		}
+	}
+	return nil
+}
+
+// operators compares the manifest with how the graph begins and ends.
+func (c *comparison) operators(m Manifest, file *onnx.Model) {
+	if file == nil {
+		return
+	}
+	if err := m.Output.CheckScoreStep(file); err != nil {
+		c.errs = append(c.errs, err)
+	}
+	if m.Output.MapArea != nil || !slices.Contains(layoutOf(m.Output).fields, fieldMapArea) {
+		return
+	}
+	in := m.Inputs[0]
+	size := image.Pt(in.Width, in.Height)
+	p, _, skips := in.skippedResize(file)
+	if !skips {
+		p = file.Preprocessing(in.Name, in.Layout == NHWC, size)
+	}
+	if !p.Crop.Empty() {
+		a := CropArea(p, size)
+		c.differ(fieldMapArea, "the graph crops its input, so its map shows only a part of it: write [%g, %g, %g, %g]",
+			a.X1, a.Y1, a.X2, a.Y2)
+	}
+}
+
+// CropArea returns what a graph's crop keeps, in px of an input of that size, rounded to hundredths. p.Crop must not
+// be empty.
+func CropArea(p onnx.Preprocessing, input image.Point) inspection.Box {
+	scaled := func(px, of, to int) float64 { return math.Round(100*float64(px)*float64(to)/float64(of)) / 100 }
+	return inspection.Box{
+		X1: scaled(p.Crop.Min.X, p.Full.X, input.X),
+		Y1: scaled(p.Crop.Min.Y, p.Full.Y, input.Y),
+		X2: scaled(p.Crop.Max.X, p.Full.X, input.X),
+		Y2: scaled(p.Crop.Max.Y, p.Full.Y, input.Y),
+	}
+}
+
+// UnseenRim says which share of an image of that size lies outside an area, for people. It is "" where none does.
+func UnseenRim(area inspection.Box, size image.Point) string {
+	w, h := float64(size.X), float64(size.Y)
+	if area == (inspection.Box{X2: w, Y2: h}) {
+		return ""
+	}
+	return fmt.Sprintf("the graph crops its input, and the rim is not inspected: "+
+		"%.1f %% of the width on the left, %.1f %% on the right, "+
+		"%.1f %% of the height at the top, %.1f %% at the bottom",
+		100*area.X1/w, 100*(w-area.X2)/w, 100*area.Y1/h, 100*(h-area.Y2)/h)
+}
+
+// UnseenRim is UnseenRim of the area that the maps of a parsed manifest show.
+func (m Manifest) UnseenRim() string {
+	if m.Output.MapArea == nil {
+		return ""
+	}
+	return UnseenRim(m.MapArea(), image.Pt(m.Inputs[0].Width, m.Inputs[0].Height))
+}
+
+// skippedResize reports whether the graph begins by resizing an input of a fixed size to the size that the manifest
+// states. The node then resizes in its place, with the manifest's filter, and feeds the graph that tensor.
+func (in Input) skippedResize(file *onnx.Model) (p onnx.Preprocessing, fed onnx.Tensor, skips bool) {
+	if file == nil {
+		return p, fed, false
+	}
+	i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool { return t.Name == in.Name && len(t.Shape) == 4 })
+	if i < 0 || fits(in.axes(), file.Inputs[i].Shape) {
+		return p, fed, false
+	}
+	fed = file.Inputs[i]
+	fed.Shape = slices.Clone(fed.Shape)
+	sides := fed.Shape[2:]
+	if in.Layout == NHWC {
+		sides = fed.Shape[1:3]
+	}
+	p = file.Preprocessing(in.Name, in.Layout == NHWC, image.Pt(int(sides[1]), int(sides[0])))
+	sides[0] = int64(in.Height)
+	sides[1] = int64(in.Width)
+	return p, fed, p.Resized == image.Pt(in.Width, in.Height)
+}
+
+// Adapt returns a graph that takes the tensors which the manifest describes, and the names under which it takes the
+// manifest's image inputs. file is what onnx.Read says of graph, and Check must have passed. A resize that the node
+// does is left out, and a float16 input gets a cast from float32. A graph that needs neither is returned as it is.
+func (m Manifest) Adapt(graph []byte, file *onnx.Model) (adapted []byte, inputs []string, err error) {
+	for _, in := range m.Inputs {
+		p, fed, skips := in.skippedResize(file)
+		if skips {
+			graph, err = onnx.SkipResize(graph, p, fed)
+		} else if i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool { return t.Name == in.Name }); i >= 0 {
+			fed = file.Inputs[i]
+		}
+		name := in.Name
+		if err == nil && fed.Type == string(Float16) {
+			name = "assay/input/" + in.Name
+			graph, err = onnx.CastInput(graph, fed, name)
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("adapt input %q: %w", in.Name, err)
+		}
+		inputs = append(inputs, name)
+	}
+	return graph, inputs, nil
+}
