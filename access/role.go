@@ -43,6 +43,7 @@ const (
 	Observe                 // read the status of the node and its recipes
 	Read                    // results, images, recipes, models
 	Decide                  // record dispositions
+	Repair                  // record repairs
 	Assign                  // set job orders and serials, replay webhooks
 	Manage                  // upload, activate, measure and remove models
 	RunModels               // the Open Inference Protocol
@@ -57,12 +58,12 @@ var rights = map[Role][]Right{
 	Camera:   {Inspect},
 	Monitor:  {Observe},
 	Viewer:   {Observe, Read},
-	MES:      {Observe, Read, Assign},
-	Reviewer: {Observe, Read, Decide},
-	Engineer: {Observe, Read, Decide, Manage},
+	MES:      {Observe, Read, Repair, Assign},
+	Reviewer: {Observe, Read, Decide, Repair},
+	Engineer: {Observe, Read, Decide, Repair, Manage},
 	Infer:    {RunModels},
 	Invited:  {Join},
-	Local:    {Maintain, Inspect, Observe, Read, Decide, Assign, Manage, RunModels},
+	Local:    {Maintain, Inspect, Observe, Read, Decide, Repair, Assign, Manage, RunModels},
 	Node:     {Observe, Read, Peer},
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRights(t *testing.T) {
-	all := []access.Right{access.Administer, access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.RunModels, access.Peer, access.Join, access.Known}
+	all := []access.Right{access.Administer, access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Repair, access.Assign, access.Manage, access.RunModels, access.Peer, access.Join, access.Known}
 	for role, may := range map[access.Role][]access.Right{
 		"":              nil,
 		"unknown":       {access.Known},
@@ -18,11 +18,11 @@ func TestRights(t *testing.T) {
 		access.Infer:    {access.RunModels, access.Known},
 		access.Monitor:  {access.Observe, access.Known},
 		access.Viewer:   {access.Observe, access.Read, access.Known},
-		access.MES:      {access.Observe, access.Read, access.Assign, access.Known},
-		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Known},
-		access.Engineer: {access.Observe, access.Read, access.Decide, access.Manage, access.Known},
+		access.MES:      {access.Observe, access.Read, access.Repair, access.Assign, access.Known},
+		access.Reviewer: {access.Observe, access.Read, access.Decide, access.Repair, access.Known},
+		access.Engineer: {access.Observe, access.Read, access.Decide, access.Repair, access.Manage, access.Known},
 		access.Node:     {access.Observe, access.Read, access.Peer, access.Known},
-		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Assign, access.Manage, access.RunModels, access.Known},
+		access.Local:    {access.Maintain, access.Inspect, access.Observe, access.Read, access.Decide, access.Repair, access.Assign, access.Manage, access.RunModels, access.Known},
 		access.Admin:    slices.DeleteFunc(slices.Clone(all), func(r access.Right) bool { return r == access.Peer }),
 	} {
 		refused := inspection.ErrForbidden

@@ -37,7 +37,7 @@ func (p part) hasDefectAt(s spot, radius float64) bool {
 // do not count: a series of false calls, as from dust on the lens, is trouble too.
 func summarize(of store.PartResults) (part, bool) {
 	p := part{Number: of.Number, Serial: of.Serial}
-	if of.SerialInDoubt { // a reader's error text, which different parts share
+	if of.SerialInDoubt || of.Carrier { // different parts share a reader's error text, and a carrier's id
 		p.Serial = ""
 	}
 	for _, r := range of.Results {

@@ -60,6 +60,7 @@ type Desk struct {
 	announced *announcementCache
 	retention *retention
 	baseline  *frozen.Baseline
+	pending   pendingFrames
 	timers    sync.Pool // see alarm
 
 	judging context.Context // for the engine; cancelled when Close stops waiting
@@ -92,6 +93,7 @@ func New(cfg Config, engine inspection.Inspector, store Store, images Images, lo
 		cfg: cfg, engine: engine, store: store, images: images, log: log, m: newMetrics(reg),
 		latency: newCommitLatency(cfg.CommitReserve), announced: newAnnouncementCache(cfg.Unrecorded), retention: newRetention(cfg.KeepSimulated),
 		baseline: frozen.NewBaseline(store),
+		pending:  pendingFrames{bySerial: map[stationSerial][]pendingFrame{}},
 		frames:   map[inspection.FrameKey]*inFlight{},
 	}
 	d.judging, d.abort[0] = context.WithCancel(context.Background())
@@ -113,6 +115,16 @@ func (d *Desk) Inspect(ctx context.Context, job inspection.Job) (inspection.Answ
 	if job.Received.IsZero() {
 		job.Received = time.Now()
 	}
+	d.pending.update(&job, true)
+	answer, err := d.answer(ctx, job)
+	if answer.Recorded {
+		d.pending.update(&job, false)
+	}
+	return answer, err
+}
+
+// answer admits a valid frame, and waits for its answer.
+func (d *Desk) answer(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 	sum := xxh128Of(job.Frame.Image.Data)
 	due := d.replyAlarm(job)
 	defer due.stop()

@@ -318,6 +318,7 @@ func TestDiskFullAndBack(t *testing.T) {
 	}
 	onBench(t, after(time.Millisecond, inspection.Pass), change, func(t *testing.T, b *bench) {
 		job := newJob(1, "a")
+		job.Frame.Serial = "SN1"
 		check(t, "full", b.inspect(t, job), answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		if got, want := time.Since(job.Received), 2*time.Millisecond; got != want {
 			t.Errorf("answered after %v, want %v: a failed commit is no reason to wait", got, want)
@@ -325,6 +326,19 @@ func TestDiskFullAndBack(t *testing.T) {
 		if err := b.Announce(t.Context(), job.Frame.Key, inspection.Announcement{Verdict: inspection.Fail}, false); !errors.Is(err, inspection.ErrDiskFull) {
 			t.Errorf("Announce: %v, want ErrDiskFull", err)
 		}
+		unrecorded := func() bool {
+			k := job.Frame.Key
+			at, err := b.Unrecorded(t.Context(), k.Line, k.Station, job.Frame.Serial)
+			return err != nil || !at.IsZero()
+		}
+		if !unrecorded() {
+			t.Error("the desk does not say that the record lacks a frame of the serial")
+		}
+		defer func() {
+			if unrecorded() {
+				t.Error("the frame was resent and recorded, and the desk still misses it")
+			}
+		}()
 		if _, refused := b.DiskRefused(); !refused {
 			t.Error("the desk does not say that the disk refused")
 		}

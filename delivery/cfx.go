@@ -109,7 +109,13 @@ func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 			results = append(results, r)
 		}
 	}
-	return s.transfer(ctx, cfx.UnitsInspected(s.source(p.Line, p.Station), p, results))
+	source := s.source(p.Line, p.Station)
+	for _, message := range append([]cfx.Envelope{cfx.UnitsInspected(source, p, results)}, cfx.UnitsRepaired(source, p)...) {
+		if err := s.transfer(ctx, message); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *cfxSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {

@@ -34,7 +34,20 @@ func writePart(w io.Writer, format string, p inspection.Part, header bool) error
 		{"complete", p.Complete}, {"missing", strings.Join(p.Missing(), "|")}, {"frames", p.Frames()},
 		{"lot", p.Lot}, {"work_order", p.WorkOrder}, {"product", p.Product}, {"recipe", p.Recipe},
 		{"recipe_revision", p.RecipeRevision}, {"run_id", p.RunID}, {"first", timeCell(p.First)}, {"last", timeCell(p.Last)},
+		{"repaired_at", repairsCell(p, func(r inspection.Repair) string { return timeCell(r.At) })},
+		{"repaired_by", repairsCell(p, func(r inspection.Repair) string { return r.By })},
+		{"repair_code", repairsCell(p, func(r inspection.Repair) string { return r.Code })},
+		{"repair_note", repairsCell(p, func(r inspection.Repair) string { return r.Note })},
 	})
+}
+
+// repairsCell joins one field of each of a part's repairs.
+func repairsCell(p inspection.Part, field func(inspection.Repair) string) string {
+	values := make([]string, len(p.Repairs))
+	for i, r := range p.Repairs {
+		values[i] = strings.ReplaceAll(field(r), "|", "/")
+	}
+	return strings.Join(values, "|")
 }
 
 func writeAlarm(w io.Writer, format string, a inspection.Alarm) error {

@@ -19,9 +19,6 @@ type Board struct {
 	Place     Place     `json:"place"`
 	RunID     string    `json:"run_id"` // of its inspection; empty: none has begun
 	Seen      time.Time `json:"seen"`   // when it was last known to be in place
-	// Flagged keeps a run that is FAIL or REVIEW through any outage. New images could pass a board that nobody
-	// repaired.
-	Flagged bool `json:"flagged,omitempty"`
 }
 
 // visit is one stay of a board. A board that comes again has a new one, and so never passes on an old verdict.
@@ -92,9 +89,6 @@ func (l *Lane) Answer(a Answer) {
 	if a.Reason != WaitNoAnswer || !v.node.whollyFailed() {
 		v.node = a.Ruling
 	}
-	if a.Reason != WaitNoAnswer {
-		v.Flagged = a.Quality == Failed || a.Reason == WaitReview
-	}
 	v.RunID, l.out.confirmed = a.RunID, a.Confirm
 }
 
@@ -146,7 +140,7 @@ func (l *Lane) at(p Place) bool { return l.board != nil && l.board.Place == p }
 // arrive puts the board in place, with no verdict until the node answers.
 func (l *Lane) arrive() {
 	v := l.board
-	if away := l.now.Sub(v.Seen); !v.Flagged && (away < 0 || away >= l.cfg.Resume) {
+	if away := l.now.Sub(v.Seen); away < 0 || away >= l.cfg.Resume {
 		v.RunID = ""
 	}
 	v.Place, v.Seen, v.arrived, v.undecided, v.inspection = InPlace, l.now, l.now, l.now, l.next()
@@ -156,7 +150,7 @@ func (l *Lane) arrive() {
 
 func (l *Lane) restore(b Board) {
 	l.board = &visit{Board: b, arrived: l.now}
-	if b.Place == Leaving && !b.Flagged { // it may be gone, so only a new image counts
+	if b.Place == Leaving { // it may be gone, so only a new image counts
 		l.board.RunID = ""
 	}
 	switch {

@@ -23,7 +23,7 @@ type Config struct {
 	LaneID    int      // likewise, from 1
 	NoRead    []string // further texts that stand for an unread barcode
 	// Resume is how long a board keeps its inspection while it is out of sight: revoked, disconnected, or during a
-	// restart. With 0 it is inspected again, but see Board.Flagged.
+	// restart. With 0 it is inspected again.
 	Resume time.Duration
 }
 

@@ -246,35 +246,3 @@ func TestMachineWaitsAfterABrokenIntake(t *testing.T) {
 	s.Remove()
 	s.expect("<MachineReady0 <StartTransport")
 }
-
-// New images would replace an operator's rejection with the model's PASS.
-func TestAnOutageDoesNotRetestAFlaggedBoard(t *testing.T) {
-	for name, c := range map[string]struct {
-		ruling  Ruling
-		between func(*script)
-		runID   string
-	}{
-		"failed":    {fail, func(s *script) { s.node(noAnswer, "") }, "run"},
-		"in review": {review, func(*script) {}, "run"},
-		"leaving": {fail, func(s *script) {
-			s.down(ready(Any), ">BoardAvailable2 <MachineReady0")
-			s.down(start, "<StartTransport")
-		}, "run"},
-		"false call":           {fail, func(s *script) { s.node(pass, ">BoardAvailable1") }, ""},
-		"taken out for repair": {fail, func(s *script) { s.up(New(RevokeBoardAvailable), "") }, ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := open(t, testConfig(false), epoch, nil)
-			s.up(board("a"), "")
-			s.node(c.ruling, "")
-			c.between(s)
-			s.Disconnect(Downstream, io.EOF)
-			s.expect(">close <close")
-			s = open(t, s.cfg, epoch.Add(time.Hour), s.Board())
-			s.up(board("a"), "")
-			if got := s.Inspection().RunID; got != c.runID {
-				t.Errorf("got the run id %q, want %q", got, c.runID)
-			}
-		})
-	}
-}

@@ -53,9 +53,6 @@ func (l *Lane) followUpstream() {
 	switch {
 	case l.at(Leaving):
 	case offered == nil && l.board != nil:
-		if l.at(InPlace) && l.links[Upstream].Open() { // revoked, perhaps for a repair
-			l.board.Flagged = false
-		}
 		l.board.Place = Absent
 	case offered != nil && !l.at(InPlace):
 		if l.board == nil || !sameBoard(l.board.Available, *offered) {

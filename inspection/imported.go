@@ -60,3 +60,35 @@ func (p *Part) importedAfter(old *Part) bool {
 		return !slices.ContainsFunc(later, func(k RunSource) bool { return k.sameSession(s) && k.Seq >= s.Seq })
 	})
 }
+
+// clearedBeforeImport stands in ViewFinding.ClearedBy for a run of another database.
+const clearedBeforeImport = -1
+
+// ImportRework takes over which findings another database saw repaired or cleared, and its repairs. That database's
+// instants and numbers mean nothing here, so each repair counts as recorded now. It reports whether anything changed.
+func (p *Part) ImportRework(theirs Rework, now Instant) (changed bool) {
+	for _, r := range theirs.Repairs {
+		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool { return known.ID == r.ID }) {
+			r.Instant = 0
+			r.After = 0
+			p.Repairs = append(p.Repairs, r)
+			changed = true
+		}
+	}
+	if !changed && p.Revision != 0 { // a repeated import must not clear what was found here since
+		return false
+	}
+	for i := range p.Findings {
+		f := &p.Findings[i]
+		at := slices.IndexFunc(theirs.Findings, func(t ViewFinding) bool {
+			return t.View == f.View && t.Kind == f.Kind && t.Count == f.Count
+		})
+		if at >= 0 && theirs.Findings[at].Repaired != 0 {
+			f.Repaired = now
+		}
+		if at >= 0 && theirs.Findings[at].ClearedBy != 0 {
+			f.ClearedBy = clearedBeforeImport
+		}
+	}
+	return changed
+}

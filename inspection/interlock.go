@@ -1,7 +1,9 @@
 package inspection
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -35,11 +37,12 @@ type InterlockTerms struct {
 }
 
 // MayPass decides whether a part may move on from a station. latest is its last run there, nil if there is none. Yes
-// needs a run that is complete, was replaced by no other, and has the verdict PASS.
+// needs a run that is complete, was replaced by no other, and has the verdict PASS, which no finding of an earlier
+// run may stand against.
 func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
 	switch {
 	case latest == nil:
-		return refuse(RefusalNotInspected, "the part was not inspected at this station")
+		return refuse(RefusalNotInspected, "the part was not inspected at this station: inspect it, or check that the serial was read correctly")
 	case latest.Restored:
 		return refuse(RefusalRestored, "the store was restored from a backup after the part was measured, and a later FAIL may be lost: "+
 			"measure it again in a new run, or ask an admin for 'assay release'")
@@ -48,20 +51,22 @@ func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
 	case latest.SerialInDoubt:
 		return refuse(RefusalSerial, "%s", SerialDoubt(latest.Serial))
 	case latest.Replaced:
-		return refuse(RefusalOld, "run %d of the part was replaced by a later one", latest.Run)
+		return refuse(RefusalOld, "run %d of the part was replaced by a later one: ask by its serial", latest.Run)
 	case !terms.Since.IsZero() && !latest.First.After(terms.Since):
-		return refuse(RefusalOld, "the part was last inspected at %s, not after %s", latest.First.Format(time.RFC3339), terms.Since.Format(time.RFC3339))
+		return refuse(RefusalOld, "the part was last inspected at %s, not after %s: measure it again", latest.First.Format(time.RFC3339), terms.Since.Format(time.RFC3339))
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(terms.Since):
 		return refuse(RefusalOld, "the part was last inspected at %s, by a clock that was set by %v since: measure it again", latest.First.Format(time.RFC3339), latest.ClockSet.Round(time.Second))
 	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(terms.Since):
 		return refuse(RefusalOld, "an image of the part came up to %v late, and may be from before %s: measure it again", latest.Order.delay().Round(time.Millisecond), terms.Since.Format(time.RFC3339))
 	case terms.Recipe != "" && latest.Recipe != terms.Recipe:
-		return refuse(RefusalRecipe, "the part was judged by recipe %q, not by %q", latest.Recipe, terms.Recipe)
+		return refuse(RefusalRecipe, "the part was judged by recipe %q, not by %q: %s", latest.Recipe, terms.Recipe, recipeRemedy)
 	case terms.Recipe != "" && latest.OtherRecipe != "":
-		return refuse(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q", latest.OtherRecipe, terms.Recipe)
+		return refuse(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q: %s", latest.OtherRecipe, terms.Recipe, recipeRemedy)
 	}
 	return resultByVerdict(latest)
 }
+
+const recipeRemedy = "select the right recipe, and measure the part again"
 
 func refuse(r Refusal, format string, args ...any) InterlockResult {
 	return InterlockResult{Refusal: r, Why: fmt.Sprintf(format, args...)}
@@ -79,17 +84,62 @@ func resultByVerdict(latest *Part) InterlockResult {
 			bad = append(bad, name+" is "+verdict.String())
 		}
 	}
-	switch {
+	switch standing := latest.Standing(); {
+	case len(standing) > 0:
+		// The finding that takes the most to end names the next step.
+		next := slices.MaxFunc(standing, func(a, b StandingFinding) int { return cmp.Compare(a.effort(), b.effort()) })
+		if next.Part != latest.ID || next.Kind != FindingCalled {
+			bad = append(bad, next.describe())
+		}
+		return refuse(RefusalVerdict, "the part is %s: %s: %s", latest.Verdict, strings.Join(bad, ", "), next.remedy())
 	case len(bad) > 0:
-		return refuse(RefusalVerdict, "the part is %s: %s", latest.Verdict, strings.Join(bad, ", "))
+		return refuse(RefusalVerdict, "the part is %s: %s: measure it again", latest.Verdict, strings.Join(bad, ", "))
 	case !latest.Complete && len(latest.Missing()) > 0:
-		return refuse(RefusalIncomplete, "the part is not complete: view %s is missing", strings.Join(latest.Missing(), ", "))
+		return refuse(RefusalIncomplete, "the part is not complete: view %s is missing: send it, or measure the part again", strings.Join(latest.Missing(), ", "))
 	case !latest.Complete:
-		return refuse(RefusalIncomplete, "the part is not complete")
+		return refuse(RefusalIncomplete, "the part is not complete: wait for its images, or measure it again")
 	case latest.Verdict != Pass:
-		return refuse(RefusalVerdict, "the part is %s", latest.Verdict)
+		return refuse(RefusalVerdict, "the part is %s: measure it again", latest.Verdict)
 	case latest.InDoubt != "":
 		return refuse(RefusalInDoubt, "%s", latest.InDoubt)
 	}
 	return InterlockResult{Yes: true, Why: "the part is PASS"}
+}
+
+// effort ranks findings by the steps that it takes to end them.
+func (f StandingFinding) effort() int {
+	if f.Repaired && f.Kind != FindingHeld {
+		return 0
+	}
+	return int(f.Kind)
+}
+
+func (f StandingFinding) describe() string {
+	where := fmt.Sprintf("run %d", f.Run)
+	if f.View != "" {
+		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
+	}
+	switch f.Kind {
+	case FindingHeld:
+		return where + " is on hold"
+	case FindingBad:
+		return "an operator rejected " + where
+	default:
+		return where + " has a called defect"
+	}
+}
+
+func (f StandingFinding) remedy() string {
+	switch {
+	case f.Kind == FindingHeld:
+		return "decide it on the review page"
+	case f.Repaired && f.View != "":
+		return fmt.Sprintf("a repair is recorded, so take a new image of view %s", f.View)
+	case f.Repaired:
+		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe)
+	case f.Kind == FindingBad:
+		return "record its repair with 'assay parts repair', then measure it again"
+	default:
+		return "decide it on the review page, or record its repair with 'assay parts repair' and then measure it again"
+	}
 }

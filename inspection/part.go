@@ -42,12 +42,12 @@ type Part struct {
 	RecipeRevision          int
 	OtherRecipe             string // a further frame was judged by this one
 
-	Verdict  Verdict // the strictest of its frames; a missing view counts as UNDETERMINED
+	Verdict  Verdict // the strictest of OwnVerdict and of the findings that stand from other runs
 	Complete bool    // all required views have arrived
 	Closed   bool    // it timed out while incomplete
 	Restored bool    // the run began before a restore and was not released; set for the interlock only
 	Replaced bool    // another run decides: a later one, or a worse one that may be later
-	// InDoubt says why the shared database may lack newer results, with the remedy. It is set for the interlock only.
+	// InDoubt says why the database may lack newer results, with the remedy. It is set for the interlock only.
 	InDoubt string
 	Asked   []string    // the views that the frames' recipes require
 	Views   []ViewTally // the views received, in order of arrival
@@ -57,6 +57,9 @@ type Part struct {
 
 	Order         RunOrder
 	SerialInDoubt bool // too many runs had this serial within RepeatWindow
+	Carrier       bool // the serial is that of a reusable carrier, so each of its runs is another part
+
+	Rework
 
 	// ClockSet is the sum of the wall clock steps detected since the run began. Its times may be off by that much.
 	ClockSet time.Duration
@@ -103,6 +106,14 @@ func (p *Part) Change(view string, v Verdict, toView string, to Verdict) {
 	p.recompute()
 }
 
+// Remove takes a frame out of the count, because another one took its place.
+func (p *Part) Remove(view string, v Verdict) {
+	if was := p.tally(view); was.Frames[v.orUndetermined()] > 0 {
+		was.Frames[v.orUndetermined()]--
+	}
+	p.recompute()
+}
+
 // orUndetermined is v, or UNDETERMINED for a value that is no verdict.
 func (v Verdict) orUndetermined() Verdict {
 	if !v.Valid() {
@@ -131,24 +142,36 @@ func (p *Part) recompute() {
 	p.Views = slices.DeleteFunc(p.Views, func(t ViewTally) bool { return t.Frames == [4]int{} })
 	p.Complete = len(p.Views) > 0 && len(p.Missing()) == 0
 	p.Closed = p.Closed && !p.Complete
-	verdicts := make([]Verdict, 0, len(p.Views)+1)
+	p.Verdict = p.OwnVerdict()
+	for _, f := range p.Inherited {
+		p.Verdict = Strictest(p.Verdict, f.Verdict)
+	}
+}
+
+// OwnVerdict returns the strictest verdict of the run's own frames. A missing view counts as UNDETERMINED.
+func (p *Part) OwnVerdict() Verdict {
+	verdict := Pass
+	if !p.Complete || len(p.Views) == 0 {
+		verdict = Undetermined
+	}
 	for _, t := range p.Views {
-		verdicts = append(verdicts, t.Verdict())
+		verdict = Strictest(verdict, t.Verdict())
 	}
-	if !p.Complete {
-		verdicts = append(verdicts, Undetermined)
-	}
-	p.Verdict = Strictest(verdicts...)
+	return verdict
 }
 
 // Missing returns the required views that have not arrived.
 func (p *Part) Missing() (missing []string) {
 	for _, asked := range p.Asked {
-		if !slices.ContainsFunc(p.Views, func(t ViewTally) bool { return t.View == asked }) {
+		if !p.hasView(asked) {
 			missing = append(missing, asked)
 		}
 	}
 	return missing
+}
+
+func (p *Part) hasView(view string) bool {
+	return slices.ContainsFunc(p.Views, func(t ViewTally) bool { return t.View == view })
 }
 
 // Frames returns how many frames the part has.
@@ -162,11 +185,15 @@ func (p *Part) Frames() (n int) {
 }
 
 // ShouldNotify reports whether the change from before to p is an event for webhooks and other consumers. The first
-// event is when the part is complete or closed. Others follow when its verdict, completeness, serial or lot changes, or
-// when it becomes the deciding run again.
+// event is when the part is complete or closed. Others follow when its verdict, completeness, serial or lot changes,
+// when a repair is recorded, and when it becomes the deciding run again.
 func (p *Part) ShouldNotify(before Part) bool {
-	return (p.Complete || p.Closed) && len(p.Views) > 0 && (before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
-		p.Serial != before.Serial || p.Lot != before.Lot || before.Replaced && !p.Replaced)
+	if !p.Complete && !p.Closed || len(p.Views) == 0 {
+		return false
+	}
+	return before.Event == 0 || p.Verdict != before.Verdict || p.Complete != before.Complete ||
+		p.Serial != before.Serial || p.Lot != before.Lot || before.Replaced && !p.Replaced ||
+		len(p.Repairs) > len(before.Repairs)
 }
 
 // Merge counts the frames of another part, which turned out to be of the same run, in this one.
@@ -192,12 +219,16 @@ func (p *Part) Merge(r Part) {
 		}
 		t.Results = append(slices.Clip(t.Results), v.Results...)
 	}
+	for _, f := range r.Findings {
+		p.addFindings(f.View, f.Kind, f.Count, f.Since)
+	}
 	p.recompute()
 }
 
 // Clear removes all frames, after they were merged into another part.
 func (p *Part) Clear() {
 	p.Views = nil
+	p.Rework = Rework{}
 	p.recompute()
 }
 

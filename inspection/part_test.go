@@ -138,13 +138,13 @@ func TestWhyAPartMayNotPass(t *testing.T) {
 		terms InterlockTerms
 		want  InterlockResult
 	}{
-		{nil, InterlockTerms{}, InterlockResult{Refusal: RefusalNotInspected, Why: "the part was not inspected at this station"}},
-		{part(same, Pass), InterlockTerms{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing"}},
-		{part(same, Fail), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL"}},
-		{part(same, Pass, Review), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW"}},
-		{part(same, Pass, Pass), InterlockTerms{Recipe: "boards"}, InterlockResult{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards"`}},
-		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board"`}},
-		{part(same, Pass, Pass), InterlockTerms{Since: epoch}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z"}},
+		{nil, InterlockTerms{}, InterlockResult{Refusal: RefusalNotInspected, Why: "the part was not inspected at this station: inspect it, or check that the serial was read correctly"}},
+		{part(same, Pass), InterlockTerms{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing: send it, or measure the part again"}},
+		{part(same, Fail), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL: measure it again"}},
+		{part(same, Pass, Review), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW: measure it again"}},
+		{part(same, Pass, Pass), InterlockTerms{Recipe: "boards"}, InterlockResult{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards": ` + recipeRemedy}},
+		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board": ` + recipeRemedy}},
+		{part(same, Pass, Pass), InterlockTerms{Since: epoch}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z: measure it again"}},
 		{part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass), InterlockTerms{Since: epoch.Add(-time.Minute)}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, by a clock that was set by 1h0m0s since: measure it again"}},
 		{part(same, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Yes: true, Why: "the part is PASS"}},
 	} {

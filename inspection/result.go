@@ -144,7 +144,7 @@ type Result struct {
 	Revision     uint64    // store-wide number of its last change, as in watch cursors
 	Node         string    // that recorded the frame and has its image; the server fills it in
 	Number       int64     // rises in the order of recording
-	Superseded   bool      // it would await review, but a later run of its serial has replaced its run
+	Superseded   bool      // it would await review, but a later run of its serial has ended what it found
 }
 
 // Primary returns the first recorded judgement, or the zero Judgement (UNDETERMINED) if there is none.

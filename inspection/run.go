@@ -42,9 +42,15 @@ func SourceOf(f *Frame, at CaptureTime) RunSource {
 }
 
 // Includes reports whether a frame without a run id belongs to the run. One captured near the run's start does, so that
-// a double trigger cannot replace a FAIL. A later one begins a new run, so that a repaired part can pass.
+// a double trigger cannot replace a FAIL. A later one begins a new run.
 func (o *RunOrder) Includes(taken Instant) bool {
 	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
+}
+
+// Continues reports whether a frame with the run's id and without a serial belongs to the run. Cameras use ids again, so
+// an id expires: the frame must be taken within timeout of the run's other frames.
+func (o *RunOrder) Continues(taken Instant, timeout time.Duration) bool {
+	return len(o.Sources) == 0 || taken > o.Start.Add(-timeout) && taken < o.Latest.Add(timeout)
 }
 
 // Observe notes a frame of the run, or a gap.
@@ -109,7 +115,7 @@ func (o *RunOrder) delay() time.Duration {
 }
 
 // Supersedes reports whether p surely is a later measurement of the same part than old. In doubt it is not, and both
-// runs count.
+// runs count. The findings of a superseded run still stand; see RetestPolicy.Apply.
 func (p *Part) Supersedes(old *Part) bool {
 	taken, received := p.Order.Began()
 	switch {
@@ -153,8 +159,8 @@ func (o *RunOrder) mayReplace(old RunSource) bool {
 // Outranks reports whether p decides rather than other, where neither supersedes the other. The stricter verdict
 // decides, and of equal ones the newer run.
 func (p *Part) Outranks(other *Part) bool {
-	if p.Verdict != other.Verdict {
-		return p.Verdict.StricterThan(other.Verdict)
+	if mine, theirs := p.OwnVerdict(), other.OwnVerdict(); mine != theirs {
+		return mine.StricterThan(theirs)
 	}
 	if p.Order.held() != other.Order.held() {
 		return p.Order.held()

@@ -31,7 +31,8 @@ func (r *Recipe) Units() []string {
 func (r *Recipe) UnitsMayPass(p *Part, terms InterlockTerms, frames []Result) []UnitResult {
 	whole := MayPass(p, terms)
 	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
-		p.InDoubt == "" && len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByAnother)
+		p.InDoubt == "" && len(p.Inherited) == 0 &&
+		len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByAnother)
 	var all []UnitResult
 	for _, unit := range r.Units() {
 		u := UnitResult{Unit: unit}

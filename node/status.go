@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/store"
 )
 
 // Status implements server.Status.
@@ -66,9 +67,6 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	return s
 }
 
-// diskReserve is the free space that a commit needs: the write-ahead log grows by pages.
-const diskReserve = 1 << 20
-
 // diskRetry is how long cameras avoid a node whose write failed despite free space. Only a commit can clear it.
 const diskRetry = time.Minute
 
@@ -76,7 +74,7 @@ func (n *Node) recording() inspection.RecordingStatus {
 	r := inspection.RecordingStatus{DatabaseAway: n.databaseAway()}
 	if at, refused := n.desk.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
-		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < diskReserve
+		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < store.DiskReserve
 	}
 	return r
 }
@@ -91,7 +89,7 @@ func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept
 	s := inspection.StorageStatus{
 		Directory: n.cfg.Node.DataDir, Free: uint64(max(st.FreeBytes, 0)), Used: uint64(max(kept.Bytes+st.DatabaseBytes, 0)),
 		ImageBudget: uint64(n.cfg.Images.Budget), ImageBytes: uint64(max(kept.Bytes, 0)),
-		Images: map[string]uint64{}, DaysLeft: st.DaysLeft, Full: st.FreeBytes < diskReserve,
+		Images: map[string]uint64{}, DaysLeft: st.DaysLeft, Full: st.FreeBytes < store.DiskReserve,
 	}
 	for state, amount := range st.Images {
 		s.Images[state.String()] = uint64(amount.Count)

@@ -17,7 +17,31 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		Verdict: FromVerdict(p.Verdict), Complete: p.Complete, Closed: p.Closed, Replaced: p.Replaced, Missing: p.Missing(),
 		Views: mapSlice(p.Views, fromView), First: FromTime(p.First), Last: FromTime(p.Last), Revision: p.Revision, Until: FromTime(p.Until),
 		Number: p.Number, SerialInDoubt: p.SerialInDoubt,
+		Standing: mapSlice(p.Standing(), fromStanding),
+		Repairs:  mapSlice(p.Repairs, fromRepair),
+		Retested: p.Retested(),
 	}
+}
+
+var findingKinds = map[inspection.Finding]assayv1.FindingKind{
+	inspection.FindingCalled: assayv1.FindingKind_FINDING_KIND_CALLED,
+	inspection.FindingBad:    assayv1.FindingKind_FINDING_KIND_BAD,
+	inspection.FindingHeld:   assayv1.FindingKind_FINDING_KIND_HELD,
+}
+
+func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
+	return &assayv1.StandingFinding{
+		PartId:   string(f.Part),
+		Run:      fromInt(f.Run),
+		View:     f.View,
+		Kind:     findingKinds[f.Kind],
+		Verdict:  FromVerdict(f.Verdict),
+		Repaired: f.Repaired,
+	}
+}
+
+func fromRepair(r inspection.Repair) *assayv1.Repair {
+	return &assayv1.Repair{Id: r.ID, By: r.By, RecordedBy: r.RecordedBy, Code: r.Code, Note: r.Note, At: FromTime(r.At)}
 }
 
 func fromView(v inspection.ViewTally) *assayv1.PartView {

@@ -113,6 +113,9 @@ type Parts interface {
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
 	// DisposePart applies Results.Dispose to each frame of a part.
 	DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error)
+	// Repair records a repair on the given lines, or on all, and returns the runs that decide at the stations concerned.
+	// ErrInvalid, ErrNotFound for a serial without a run, or ErrExists if its id belongs to a different repair.
+	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
 }
 
 // JobOrders tracks each station's job order.

@@ -596,3 +596,7 @@ func poll(t *testing.T, what string, ok func() bool) {
 		}
 	}
 }
+
+func (*parts) Repair(context.Context, inspection.Repair, ...string) ([]inspection.Part, error) {
+	return nil, inspection.ErrNotFound
+}

@@ -175,6 +175,7 @@ func (s *Server) routeParts(mux *router) {
 	mux.Handle("POST /v1/parts/{id}/dispositions", withBody(s, "operator and words", func(r *http.Request, body *assayv1.DisposePartRequest) (*assayv1.DisposePartResponse, error) {
 		return s.disposePart(r.Context(), body)
 	}))
+	mux.Handle("POST /v1/repairs", withBody(s, "serial, by, code and note", s.handleRepair))
 	mux.Handle("POST /v1/releases", withBody(s, "reason, and serials or all", func(r *http.Request, body *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
 		return s.releaseParts(r.Context(), body)
 	}))

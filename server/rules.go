@@ -68,6 +68,7 @@ var rules = ruleTable{
 		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
 		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
 	},
+	{access.Repair, ofLine}: {"/assay.v1.PartService/RecordRepair", "POST /v1/repairs"},
 	{access.Assign, ofLine}: {
 		"/assay.v1.ConveyorService/ReportWaiting",
 		"/assay.v1.PartService/SetSerial", "POST /v1/parts/{id}/serial",

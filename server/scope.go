@@ -121,6 +121,17 @@ func (l scopedParts) DisposePart(ctx context.Context, id inspection.ResultID, di
 	return l.Parts.DisposePart(ctx, id, dispositions...)
 }
 
+func (l scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error) {
+	if r.Line != "" {
+		lines = []string{r.Line}
+	}
+	lines, err := allowedLines(ctx, lines)
+	if err != nil {
+		return nil, err
+	}
+	return l.Parts.Repair(ctx, r, lines...)
+}
+
 func (l scopedParts) visible(ctx context.Context, id inspection.ResultID) error {
 	if len(access.Caller(ctx).Lines) == 0 {
 		return nil

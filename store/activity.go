@@ -86,7 +86,7 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 		if err != nil {
 			return err
 		}
-		a.Parts = append(a.Parts, PartResults{s.exportPart(p), results})
+		a.Parts = append(a.Parts, PartResults{p.Part, results})
 	}
 	for _, r := range rs {
 		if !imported[r.part] {
@@ -122,7 +122,8 @@ func (s *Store) LotIsComplete(ctx context.Context, o inspection.JobOrder) (compl
 	var n int
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT count(*) FROM parts p INDEXED BY parts_lot
-			WHERE p.lot = ?1 AND p.lot <> '' AND p.line = ?2 AND p.station = ?3 AND p.replaced = 0 AND p.views <> '[]'`, o.Lot, o.Line, o.Station)
+			WHERE p.lot = ?1 AND p.lot <> '' AND p.line = ?2 AND p.station = ?3 AND (p.replaced = 0 OR p.carrier = 1)
+			AND p.views <> '[]'`, o.Lot, o.Line, o.Station)
 		if err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func (s *Store) DisposeBulk(ctx context.Context, d inspection.Disposition, targe
 		overrules := slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(earlier inspection.Disposition) bool {
 			return earlier.Kind != inspection.Inconclusive && d.Softens(earlier)
 		})
-		return r.Revision == target.Revision && !overrules && !passesArmingFault(r, d)
+		return r.Revision == target.Revision && !overrules && checkShowsItsPart(r, d) == nil
 	})
 }
 

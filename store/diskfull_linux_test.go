@@ -4,12 +4,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/store"
+	"github.com/assay-vision/assay/store/pgtest"
 	"github.com/assay-vision/assay/store/storetest"
 )
 
@@ -105,6 +107,49 @@ func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 	}
 	sound(t, dir)
 	t.Logf("%d frames recorded, %d refused over 3 full disks", len(recorded), len(refused))
+}
+
+// TestNoYesWhileTheDiskIsFull: the FAIL of a part that once passed cannot be recorded. The interlock recovers without
+// another frame.
+func TestNoYesWhileTheDiskIsFull(t *testing.T) {
+	disk := smallDisk(t, "8m")
+	s := open(t, filepath.Join(disk, "data"))
+	record(t, s, storetest.Entry(1, inspection.Pass))
+	filler := fill(t, disk)
+	for seq := uint64(2); s.Commit(t.Context(), []inspection.Entry{storetest.Entry(seq, inspection.Fail)}) == nil; seq++ {
+	}
+	_, bySerial := s.LatestRun(t.Context(), "L1", "S1", "SN0001")
+	_, byRunID := s.NamedRun(t.Context(), "L1", "S1", "run-1")
+	if !errors.Is(bySerial, inspection.ErrNotReady) || !errors.Is(byRunID, inspection.ErrNotReady) {
+		t.Errorf("on a full disk: got %v and %v, want ErrNotReady", bySerial, byRunID)
+	}
+	noError(t, os.Remove(filler))
+	if p, err := s.LatestRun(t.Context(), "L1", "S1", "SN0001"); err != nil || p.Verdict != inspection.Pass {
+		t.Errorf("with space again: got %s, %v; want PASS", p.Verdict, err)
+	}
+}
+
+// TestNoYesAtAnyNodeWhileAJournalsDiskIsFull: the node's lease ends, so that the others doubt its stations.
+func TestNoYesAtAnyNodeWhileAJournalsDiskIsFull(t *testing.T) {
+	t.Parallel()
+	disk := smallDisk(t, "8m")
+	db := pgtest.Database(t)
+	a := startNodeIn(t, db, "a", filepath.Join(disk, "data"))
+	b := startNode(t, db, "b")
+	a.connect("A")
+	a.passesWhenMeasured("A", "SN1")
+	filler := fill(t, disk)
+	for a.journal.Commit(t.Context(), []inspection.Entry{entryAt("A", "other", bad)}) == nil {
+	}
+	a.answers("A", "SN1", "cannot record")
+	b.eventually("the other node doubts the station", func() error {
+		if got := b.ask("A", "SN1"); !strings.Contains(got, "node a") {
+			return errors.New(got)
+		}
+		return nil
+	})
+	noError(t, os.Remove(filler))
+	b.answers("A", "SN1", yes)
 }
 
 // TestImagesOnAFullDisk: what the disk does not take is shed and says so, what was kept stays whole, and giving images

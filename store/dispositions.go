@@ -19,7 +19,8 @@ const systemOperator = "assay"
 // Dispositions apply in recording order. One without a time gets the current time.
 //
 // A repeated disposition is ignored. Errors: ErrExists if a different disposition has the same id, ErrNotFound for an
-// unknown result, ErrInvalid for an invalid disposition or reference, and ErrStale from inspection.Disposition.Admit.
+// unknown result, ErrInvalid for an invalid disposition or reference, ErrStale from inspection.Disposition.Admit, and
+// ErrRefused for "good" on an image that may show another part.
 func (s *Store) Dispose(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Result, error) {
 	if err := checkCallSize(len(dispositions), 1); err != nil {
 		return inspection.Result{}, err
@@ -126,8 +127,8 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
 	for _, d := range dispositions {
-		if passesArmingFault(r, d) {
-			return fmt.Errorf("%w: the images of this part are missing or may show another part: inspect it again", inspection.ErrRefused)
+		if err := checkShowsItsPart(r, d); err != nil {
+			return err
 		}
 		if d.At.IsZero() {
 			d.At = now
@@ -149,23 +150,32 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 	if len(r.Dispositions) == known {
 		return nil
 	}
-	was := r.Effective.Verdict
+	was := r.counted
 	if err := t.updateEffective(r); err != nil {
 		return err
 	}
-	if r.part == 0 || r.Effective.Verdict != was {
+	if r.part == 0 || r.counted != was {
 		return nil
 	}
 	// A confirmed FAIL is a new state of the part too: a decision made before it must be stale.
 	return t.changePart(r.part, r.Revision, func(*partRow) {})
 }
 
-// passesArmingFault reports whether d would clear the gap that records a fault at an armed station. The operator may be
-// looking at the neighbour's image, and cannot tell.
-func passesArmingFault(r *row, d inspection.Disposition) bool {
-	return d.Kind == inspection.JudgedGood && slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
+// checkShowsItsPart refuses "good" for a frame whose image may show another part, which the operator cannot tell.
+func checkShowsItsPart(r *row, d inspection.Disposition) error {
+	armingFault := func(j inspection.Judgement) bool {
 		return j.Reason == inspection.ReasonSourceGap && strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
-	})
+	}
+	switch {
+	case d.Kind != inspection.JudgedGood:
+	case slices.ContainsFunc(r.Judgements, armingFault):
+		return fmt.Errorf("%w: the images of this part are missing or may show another part: inspect it again",
+			inspection.ErrRefused)
+	case r.Frozen():
+		return fmt.Errorf("%w: the camera was frozen, so this image shows an earlier part: "+
+			"check the camera, and inspect the part again", inspection.ErrRefused)
+	}
+	return nil
 }
 
 // insertDisposition writes one disposition. The caller must call updateEffective.

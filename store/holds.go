@@ -48,7 +48,7 @@ func holdWarnings(ctx context.Context, q querier, now inspection.Instant) ([]str
 		var h hold
 		var all int
 		err := rows.Scan(&h.serial, &h.reason, &all)
-		return fmt.Sprintf("part %q needs a new measurement: %s; the table holds lists %d such parts of the last week", h.serial, h.reason, all), err
+		return fmt.Sprintf("part %q needs a repair and a new measurement: %s; the table holds lists %d such parts of the last week", h.serial, h.reason, all), err
 	}, "SELECT serial, reason, count(*) OVER () FROM holds WHERE since > ?1 ORDER BY since DESC LIMIT 3", int64(now.Add(-restoreWarningFor)))
 }
 

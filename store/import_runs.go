@@ -100,6 +100,7 @@ func (im *importer) splitRun(t *tx, theirs *partRow) (p *partRow, err error) {
 func (im *importer) newRun(t *tx, theirs *partRow) *partRow {
 	p := &partRow{earliest: theirs.earliest, Part: theirs.Part}
 	p.Clear()
+	p.Revision = 0
 	p.Event, p.RecipeRevision = 0, im.revision(p.Recipe, p.RecipeRevision)
 	start := min(inspection.Instant(p.First.UnixMicro()), t.w.timeline.now())
 	p.Order = inspection.RunOrder{Start: start, Until: start, Imported: &inspection.Imported{}}
@@ -113,7 +114,12 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 		if r.part != 0 {
 			continue
 		}
-		p.n, changed = cmp.Or(p.n, r.n), true
+		if p.n == 0 {
+			p.n = r.n
+			p.Number = r.n
+			p.ID = r.ID
+		}
+		changed = true
 		duplicate := run.frames[i].duplicate
 		if _, err := t.exec(`UPDATE results SET part = ?2, duplicate = ?3, open = open * (1 - CAST(?3 AS BIGINT)), serial = ?4 WHERE n = ?1`,
 			r.n, p.n, duplicate, cmp.Or(p.Serial, r.Frame.Serial)); err != nil {
@@ -122,6 +128,7 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 		if !duplicate {
 			p.cover(r.Received)
 			p.Add(inspection.PartSpec{Views: run.part.Asked}, r.Frame.View, r.Effective.Verdict)
+			p.CountFindings(r.Frame.View, inspection.FrameState{}, r.State(), t.w.timeline.now())
 			p.Order.Latest = max(p.Order.Latest, t.w.timeline.now())
 			p.Order.AddSource(importedSource(&r.Frame))
 		}
@@ -129,6 +136,9 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 	if mine := p.Order.Imported; mine != nil {
 		changed = mine.Merge(run.order) || changed
 		p.Closed = !p.Complete
+	}
+	if p.Order.Imported != nil { // the repairs of a run that was recorded here are known here
+		changed = p.ImportRework(run.part.Rework, t.w.timeline.now()) || changed
 	}
 	if !changed || p.n == 0 {
 		return nil

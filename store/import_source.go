@@ -173,7 +173,6 @@ func (src *source) order(ctx context.Context, run *sourceRun) error {
 	if p.Replaced || p.Serial == "" {
 		return nil
 	}
-	p.Number = p.n
 	held, err := heldAfterRestore(ctx, src.nodePool.db, &p.Part)
 	if err != nil {
 		return err

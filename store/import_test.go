@@ -116,7 +116,8 @@ func TestImportedPassHidesNoFail(t *testing.T) {
 		view("top", shot(1, "SPLIT", "1", pass)), view("top", shot(2, "SPLIT-BAD", "1", pass)), view("top", shot(3, "HALF", "1", pass)),
 		ahead(shot(10, "FAILED-THERE", "1", fail)), shot(11, "NAMED", "n", pass), shot(20, "LATE", "1", fail), late,
 		inspection.Entry{Key: storetest.Key(13), Announcement: &inspection.Announcement{Verdict: pass, Source: inspection.SourceModel}})
-	record(t, a.s, from("next", shot(1, "REPAIRED", "2", pass)))
+	repair(t, a.s, "REPAIRED")
+	record(t, a.s, storetest.TakenNow(from("next", shot(1, "REPAIRED", "2", pass)), a.s))
 	record(t, b.s, shot(1, "GOOD", "1", pass), shot(2, "REPAIRED", "1", fail), shot(3, "OVERLAP", "1", fail),
 		ahead(from("other", shot(99, "CLOCK", "2", pass))), shot(50, "MOVED", "2", pass), shot(6, "DISPUTED", "1", fail),
 		ahead(shot(8, "DOUBLE", "", pass)), view("bottom", shot(1, "SPLIT", "1", pass)), view("bottom", shot(2, "SPLIT-BAD", "1", fail)),
@@ -131,9 +132,11 @@ func TestImportedPassHidesNoFail(t *testing.T) {
 		s := openShared(t, pgtest.Database(t), "a")
 		record(t, s, from("here", shot(1, "FAILED-HERE", "7", fail)), from("here", shot(2, "FAILED-THERE", "7", pass)))
 		importTwice(t, s, dirs...)
-		wantPassage(t, s, true, "GOOD", "REPAIRED", "MOVED", "SPLIT", "ANNOUNCED")
-		wantPassage(t, s, false, "OVERLAP", "CLOCK", "DISPUTED", "DOUBLE", "SPLIT-BAD", "HALF", "FAILED-HERE", "FAILED-THERE", "LATE", "NAMED", "UNSEEN")
-		record(t, s, shot(100, "FAILED-THERE", "8", pass), shot(101, "CLOCK", "", pass), shot(102, "GOOD", "8", fail))
+		wantPassage(t, s, true, "GOOD", "REPAIRED", "SPLIT", "ANNOUNCED")
+		wantPassage(t, s, false, "MOVED", "OVERLAP", "CLOCK", "DISPUTED", "DOUBLE", "SPLIT-BAD", "HALF", "FAILED-HERE", "FAILED-THERE", "LATE", "NAMED", "UNSEEN")
+		repair(t, s, "FAILED-THERE", "CLOCK")
+		record(t, s, storetest.TakenNow(shot(100, "FAILED-THERE", "8", pass), s),
+			storetest.TakenNow(shot(101, "CLOCK", "", pass), s), shot(102, "GOOD", "8", fail))
 		importAll(t, s, dirs...)
 		wantPassage(t, s, true, "FAILED-THERE", "CLOCK")
 		wantPassage(t, s, false, "GOOD")

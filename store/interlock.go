@@ -10,7 +10,7 @@ import (
 
 // LatestRun returns the run of a serial at a station that decides, with all that the interlock must know of it. It is
 // one transaction and asks no other node. ErrNotFound if there is no run, ErrNotReady while a shared database is
-// away.
+// away or the node cannot record.
 func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	if inspection.IsNoRead(serial, s.cfg.NoRead) { // also where parts were recorded under it before it was listed
 		return inspection.Part{}, fmt.Errorf("store: %q stands for a code that was not read: %w", serial, inspection.ErrNotFound)
@@ -35,6 +35,9 @@ func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (insp
 
 // interlockRun calls read in one transaction. name identifies the run in errors.
 func (s *Store) interlockRun(ctx context.Context, line, station, name string, read func(context.Context, querier) (*partRow, error)) (inspection.Part, error) {
+	if err := s.checkRecording(ctx); err != nil {
+		return inspection.Part{}, err
+	}
 	limited, cancel := ctx, context.CancelFunc(func() {})
 	if s.cfg.shared() {
 		limited, cancel = context.WithTimeout(ctx, shortTimeout)
@@ -51,7 +54,36 @@ func (s *Store) interlockRun(ctx context.Context, line, station, name string, re
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)
 	}
-	return s.exportPart(p), nil
+	return p.Part, nil
+}
+
+// DiskReserve is the free space, in bytes, that a commit needs: the write-ahead log grows by pages.
+const DiskReserve = 1 << 20
+
+// checkRecording fails while the disk refuses writes, because newer results may then be missing. It tries a write
+// itself: a line that the interlock has stopped sends no frame that would show the recovery.
+func (s *Store) checkRecording(ctx context.Context) error {
+	if !s.w.diskFull.Load() {
+		return nil
+	}
+	if free, err := s.DiskFree(); err == nil && free < DiskReserve || s.tryWrite(ctx) != nil {
+		return fmt.Errorf("%w: this node cannot record, so a newer result may be missing: free space on its disk",
+			inspection.ErrNotReady)
+	}
+	s.w.diskFull.Store(false)
+	return nil
+}
+
+// tryWrite writes nothing of meaning where frames are recorded first.
+func (s *Store) tryWrite(ctx context.Context) error {
+	if j := s.w.journal.Load(); j != nil {
+		_, err := j.append(ctx, journalRecord{})
+		return err
+	}
+	return s.w.transact(ctx, func(t *tx) error {
+		_, err := t.nextRevision()
+		return err
+	})
 }
 
 // readRun reads the run of a serial that terms select, with its holds.
@@ -78,10 +110,10 @@ func (s *Store) readRun(ctx context.Context, q querier, line, station, serial, t
 	if p == nil {
 		return nil, inspection.ErrNotFound
 	}
-	p.Number = p.n
 	began, _ := p.Order.Began()
-	if heldSince != 0 && began <= heldSince {
-		p.InDoubt = heldFor + ": measure the part again"
+	// What was lost may be a finding, if the serial had a run here before.
+	if heldSince != 0 && (began <= heldSince || p.Run > 1 && !p.RepairedSince(heldSince)) {
+		p.InDoubt = heldFor + ": check the part, record that with 'assay parts repair', and measure it again"
 	} else if s.cfg.shared() {
 		if doubts := nodes.doubts(began); len(doubts) > 0 {
 			p.InDoubt = doubts[0]

@@ -34,7 +34,12 @@ type journalNode struct {
 
 func startNode(t *testing.T, db postgres.Config, name string) *journalNode {
 	t.Helper()
-	n := &journalNode{t: t, name: name, dir: t.TempDir(), link: pgtest.NewLink(t, db)}
+	return startNodeIn(t, db, name, t.TempDir())
+}
+
+func startNodeIn(t *testing.T, db postgres.Config, name, dir string) *journalNode {
+	t.Helper()
+	n := &journalNode{t: t, name: name, dir: dir, link: pgtest.NewLink(t, db)}
 	n.start()
 	t.Cleanup(n.kill)
 	return n
@@ -133,10 +138,15 @@ func (n *journalNode) answers(station, serial, want string) {
 	})
 }
 
-// passesWhenMeasured measures a good part until it passes: within the clocks' error of a fault it is still in doubt.
+// passesWhenMeasured repairs and measures a part until it passes: within the clocks' error of a fault it is still in
+// doubt.
 func (n *journalNode) passesWhenMeasured(station, serial string) {
 	n.t.Helper()
 	n.eventually("a new measurement passes", func() error {
+		_, err := n.store.Repair(background, inspection.Repair{Serial: serial, Station: station, By: "Li"})
+		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+			return err
+		}
 		if n.measure(station, serial, good); n.ask(station, serial) != yes {
 			return errors.New(n.ask(station, serial))
 		}

@@ -87,6 +87,9 @@ func (j *Journal) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if j.store.checkRecording(ctx) != nil {
+		return nil //nolint:nilerr // the lease runs out, so that no node says yes for the cameras of this one
+	}
 	j.mu.Lock()
 	own := p.journal(j.file.id)
 	current := j.attached && p.server.current && p.server.generation == j.generation && own.position >= shipped && own.renewed >= renewed

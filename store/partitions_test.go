@@ -34,6 +34,14 @@ func wantPassage(t *testing.T, s *store.Store, want bool, serials ...string) {
 	}
 }
 
+func repair(t *testing.T, s *store.Store, serials ...string) {
+	t.Helper()
+	for _, serial := range serials {
+		_, err := s.Repair(t.Context(), inspection.Repair{Serial: serial, By: "Li"})
+		noError(t, err)
+	}
+}
+
 func wantNumber(t *testing.T, s *store.Store, want int64, queries ...string) {
 	t.Helper()
 	for _, query := range queries {
@@ -70,20 +78,23 @@ func TestRetentionDropsWholeParts(t *testing.T) {
 	file := filepath.Join(b.dir, "images", b.ref(3))
 	record(t, a.s, shot(4, "OLD-GOOD", "1", pass), shot(5, "SPLIT", "1", pass), shot(6, "SPLIT", "1", fail),
 		shot(7, "", "unread", pass), shot(8, "", "unread", fail), shot(9, "LATE", "1", fail), shot(10, "REPAIRED", "1", fail))
-	a.age(10, 8)
+	record(t, a.s, shot(17, "UNREPAIRED", "1", fail))
+	record(t, a.s, storetest.TakenNow(shot(18, "UNREPAIRED", "2", pass), a.s))
+	repair(t, a.s, "REPAIRED")
+	a.age(10, 10)
 	late := shot(20, "LATE", "0", pass)
 	late.Part.Views = []string{"top", "bottom"} // incomplete, so that the old FAIL is not written again
 	late.Frame.View, late.Frame.Capture.Doubt = "bottom", aDay
-	record(t, a.s, late, shot(11, "SPLIT", "1", pass), shot(12, "", "unread", pass), shot(13, "REPAIRED", "2", pass),
-		shot(14, "NEW", "1", pass))
-	a.age(79, 13)
+	record(t, a.s, late, shot(11, "SPLIT", "1", pass), shot(12, "", "unread", pass), storetest.TakenNow(shot(13, "REPAIRED", "2", pass), a.s),
+		shot(14, "NEW", "1", pass), storetest.TakenNow(shot(19, "UNREPAIRED", "3", pass), a.s))
+	a.age(79, 16)
 	a.advance(400*aDay, 2*aDay) // the clock is in doubt
-	a.left(13)
-	a.age(0, 11)
-	wantNumber(t, a.s, 4, "count(*) FROM called_defects")
+	a.left(16)
+	a.age(0, 14)
+	wantNumber(t, a.s, 5, "count(*) FROM called_defects")
 	wantNumber(t, a.s, 0, "count(*) FROM parts WHERE serial LIKE 'OLD%'", "count(to_regclass('results_1'))")
-	record(t, a.s, shot(15, "LATE", "0", pass), tooLate, shot(16, "OLD-GOOD", "1", pass))
-	wantPassage(t, a.s, false, "SPLIT", "LATE", "OLD")
+	record(t, a.s, shot(15, "LATE", "0", pass), tooLate, shot(16, "OLD-GOOD", "1", pass), shot(21, "UNREPAIRED", "4", pass))
+	wantPassage(t, a.s, false, "SPLIT", "LATE", "OLD", "UNREPAIRED")
 	wantPassage(t, a.s, true, "REPAIRED", "NEW", "OLD-GOOD")
 
 	noError(t, b.im.ExpireResultsForTest(ctx))
@@ -93,7 +104,7 @@ func TestRetentionDropsWholeParts(t *testing.T) {
 	b.syncBucket()
 	s3.holds(t, 0)
 
-	a.age(10, 14)
+	a.age(10, 18)
 	a.age(81, 0) // what was carried over goes with what held it
 	wantNumber(t, a.s, 0, "count(*) FROM parts", "CAST(sum(bytes) AS BIGINT) FROM tallies")
 }

@@ -21,23 +21,33 @@ type partRow struct {
 	overruled    int64              // see stats.CountPart; only flushSums writes it
 	stored       partCount          // what it counted as when it was read
 	hadLeftQueue bool               // leftQueue, as the row has it
+	storedRework string             // Rework, as the row has it
 	inspection.Part
 }
 
 // partColumns are read by scanPart, in this order.
 const partColumns = `p.n, (SELECT id FROM results WHERE n = p.n) AS id, p.line, p.station, p.serial, p.run_id, p.run, p.lot, p.work_order,
 	p.product, p.recipe, p.recipe_revision, p.other_recipe, p.verdict, p.complete, p.closed, p.replaced, p.asked, p.views, p.began, p.first,
-	p.last, p.until, p.revision, p.event, p.run_order, p.deadline, p.superseded_by, p.serial_in_doubt, p.overruled`
+	p.last, p.until, p.revision, p.event, p.run_order, p.deadline, p.superseded_by, p.serial_in_doubt, p.overruled,
+	p.carrier, p.rework`
 
 func scanPart(rows *sql.Rows) (*partRow, error) {
 	var p partRow
 	var views []viewTally
+	var rework sql.NullString
 	if err := rows.Scan(&p.n, &p.ID, &p.Line, &p.Station, &p.Serial, &p.RunID, &p.Run, &p.Lot, &p.WorkOrder, &p.Product, &p.Recipe,
 		&p.RecipeRevision, &p.OtherRecipe, textColumn{&p.Verdict}, &p.Complete, &p.Closed, &p.Replaced, jsonColumn{&p.Asked}, jsonColumn{&views},
 		timeColumn{&p.First}, timeColumn{&p.earliest}, timeColumn{&p.Last}, timeColumn{&p.Until}, &p.Revision, &p.Event,
-		jsonColumn{&p.Order}, &p.deadline, &p.supersededBy, &p.SerialInDoubt, &p.overruled); err != nil {
+		jsonColumn{&p.Order}, &p.deadline, &p.supersededBy, &p.SerialInDoubt, &p.overruled, &p.Carrier, &rework); err != nil {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
+	if rework.Valid {
+		if err := json.Unmarshal([]byte(rework.String), &p.Rework); err != nil {
+			return nil, fmt.Errorf("read a part's findings: %w", err)
+		}
+	}
+	p.storedRework = rework.String
+	p.Number = p.n
 	for _, v := range views {
 		p.Views = append(p.Views, inspection.ViewTally{View: v.View, Frames: v.Frames})
 	}
@@ -50,6 +60,15 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 type viewTally struct {
 	View   string `json:"v,omitempty"`
 	Frames [4]int `json:"n"` // by inspection.Verdict
+}
+
+// reworkJSON returns the stored form of the part's findings and repairs, which is empty for most parts.
+func (p *partRow) reworkJSON() string {
+	if p.Rework.IsZero() {
+		return ""
+	}
+	text, _ := json.Marshal(&p.Rework) // no field can fail: its times are receipts
+	return string(text)
 }
 
 // readParts runs a query over partColumns.
@@ -75,7 +94,7 @@ const (
 )
 
 // addToPart counts a frame in its part. n is that of its result, revision that of the change.
-func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspection.Verdict) error {
+func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state inspection.FrameState) error {
 	p, f, at := to.part, m.frame, time.UnixMicro(m.received).UTC()
 	var recipe inspection.RecipeRef
 	if m.judged != nil {
@@ -84,12 +103,24 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspe
 	if recipe.Name == "" {
 		recipe.Name = f.Recipe
 	}
-	isNew, lot := p.n == 0, p.Lot
+	before := p.Part
+	isNew := p.n == 0
 	if isNew {
 		if err := t.closeRequest(p.RunID); err != nil {
 			return err
 		}
-		p.n, p.Recipe, p.RecipeRevision = n, recipe.Name, recipe.Revision
+		p.n = n
+		p.Number = n
+		p.ID = f.Key.ID()
+	}
+	if to.replaces != nil {
+		if err := t.discount(to.replaces, p); err != nil {
+			return err
+		}
+	}
+	if isNew || to.replaces != nil && (p.Frames() == 0 || p.RecipeRevision == 0 && p.Recipe == recipe.Name) {
+		p.Recipe = recipe.Name
+		p.RecipeRevision = recipe.Revision
 	} else if recipe.Name != p.Recipe && p.OtherRecipe == "" {
 		p.OtherRecipe = recipe.Name
 	}
@@ -102,10 +133,11 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, v inspe
 		}
 	}
 	p.cover(at)
-	before := p.Part
-	before.Lot = lot // a change of it is an event
-	p.Add(m.spec, f.View, v)
-	p.observe(m, v)
+	p.Add(m.spec, f.View, state.Verdict)
+	p.CountFindings(f.View, inspection.FrameState{}, state, m.at.Received)
+	if to.replaces == nil { // an image that was sent again is as old as it was
+		p.observe(m, state.Verdict)
+	}
 	return t.saveRun(p, to.others, runChange{before: before, revision: revision, insert: isNew, joins: isNew})
 }
 
@@ -132,9 +164,10 @@ func (t *tx) resaveRun(p *partRow, before inspection.Part, revision uint64) erro
 	return t.saveRun(p, others, runChange{before: before, revision: revision})
 }
 
-// recount updates a part after the verdict of one of its frames changed.
-func (t *tx) recount(r *row, was inspection.Verdict, revision uint64) error {
-	view, e := r.Frame.View, r.Effective
+// recount updates a part after the evidence of one of its frames changed.
+func (t *tx) recount(r *row, was inspection.FrameState, revision uint64) error {
+	view := r.Frame.View
+	is := r.counted
 	if counts, err := t.copyCounts(r); err != nil {
 		return err
 	} else if counts {
@@ -145,13 +178,17 @@ func (t *tx) recount(r *row, was inspection.Verdict, revision uint64) error {
 		}
 		return t.changePart(r.part, revision, func(p *partRow) {
 			p.cover(r.Received)
-			p.Add(inspection.PartSpec{}, view, e.Verdict)
+			p.Add(inspection.PartSpec{}, view, is.Verdict)
+			p.CountFindings(view, inspection.FrameState{}, is, t.w.timeline.now())
 		})
 	}
-	if r.part == 0 || r.duplicate || was == e.Verdict {
+	if r.part == 0 || r.duplicate || was == is {
 		return nil
 	}
-	return t.changePart(r.part, revision, func(p *partRow) { p.Change(view, was, view, e.Verdict) })
+	return t.changePart(r.part, revision, func(p *partRow) {
+		p.Change(view, was.Verdict, view, is.Verdict)
+		p.CountFindings(view, was, is, t.w.timeline.now())
+	})
 }
 
 // cover widens the time in which the part's frames were received.
@@ -167,15 +204,17 @@ func (p *partRow) cover(received time.Time) {
 // assignPart finds the part of a former stub. A result that has a part stays in it.
 func (t *tx) assignPart(r *row, m member) error {
 	m.received = r.Received.UnixMicro()
-	v := r.Effective.Verdict
+	state := r.State()
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
 	if r.part != 0 {
 		return t.changePart(r.part, revision, func(p *partRow) {
-			p.Change(r.Frame.View, v, m.frame.View, v)
-			p.observe(m, v)
+			p.Change(r.Frame.View, state.Verdict, m.frame.View, state.Verdict)
+			p.CountFindings(r.Frame.View, state, inspection.FrameState{}, m.at.Received)
+			p.CountFindings(m.frame.View, inspection.FrameState{}, state, m.at.Received)
+			p.observe(m, state.Verdict)
 		})
 	}
 	to, err := t.runOf(m)
@@ -184,7 +223,7 @@ func (t *tx) assignPart(r *row, m member) error {
 	}
 	r.part, r.duplicate = to.copyOf, to.copyOf != 0
 	if to.part != nil {
-		if err := t.addToPart(to, m, r.n, revision, v); err != nil {
+		if err := t.addToPart(to, m, r.n, revision, state); err != nil {
 			return err
 		}
 		r.part = to.part.n
@@ -195,7 +234,7 @@ func (t *tx) assignPart(r *row, m member) error {
 
 var insertPart = insertInto("parts", "n, line, station, serial, run_id, run, lot, work_order, product, recipe, recipe_revision",
 	"other_recipe, verdict, complete, closed, replaced, asked, views, began, first, last, until, revision, event",
-	"run_order, deadline, superseded_by, serial_in_doubt")
+	"run_order, deadline, superseded_by, serial_in_doubt, rework, standing, carrier")
 
 // writePart writes a part under a revision. before is its previous state.
 func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
@@ -226,17 +265,24 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 		}
 		asked = string(b)
 	}
+	p.storedRework = p.reworkJSON()
+	var rework any
+	if p.storedRework != "" {
+		rework = p.storedRework
+	}
 	if isNew {
 		_, err = t.exec(insertPart, p.n, p.Line, p.Station, p.Serial, p.RunID, p.Run, p.Lot, p.WorkOrder, p.Product, p.Recipe, p.RecipeRevision,
 			p.OtherRecipe, p.Verdict.String(), p.Complete, p.Closed, p.Replaced, asked, string(views), p.First.UnixMicro(), p.earliest.UnixMicro(),
 			p.Last.UnixMicro(), p.Until.UnixMicro(), int64(p.Revision), int64(p.Event),
-			string(order), int64(p.deadline), p.supersededBy, p.SerialInDoubt)
+			string(order), int64(p.deadline), p.supersededBy, p.SerialInDoubt, rework, p.Stands(), p.Carrier)
 	} else {
 		_, err = t.exec(`UPDATE parts SET run = ?2, lot = ?3, work_order = ?4, product = ?5, other_recipe = ?6, verdict = ?7, complete = ?8,
 				closed = ?9, replaced = ?10, asked = ?11, views = ?12, first = ?13, last = ?14, revision = ?15, event = ?16,
-				run_order = ?17, superseded_by = ?18, serial_in_doubt = ?19 WHERE n = ?1`+postgres.OfExistingRow,
+				run_order = ?17, superseded_by = ?18, serial_in_doubt = ?19, rework = ?20, standing = ?21, until = ?22,
+				recipe = ?23, recipe_revision = ?24 WHERE n = ?1`+postgres.OfExistingRow,
 			p.n, p.Run, p.Lot, p.WorkOrder, p.Product, p.OtherRecipe, p.Verdict.String(), p.Complete, p.Closed, p.Replaced, asked, string(views),
-			p.earliest.UnixMicro(), p.Last.UnixMicro(), int64(p.Revision), int64(p.Event), string(order), p.supersededBy, p.SerialInDoubt)
+			p.earliest.UnixMicro(), p.Last.UnixMicro(), int64(p.Revision), int64(p.Event), string(order), p.supersededBy, p.SerialInDoubt,
+			rework, p.Stands(), p.Until.UnixMicro(), p.Recipe, p.RecipeRevision)
 	}
 	if err != nil {
 		return fmt.Errorf("write a part: %w", err)

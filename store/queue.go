@@ -4,23 +4,26 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// leftQueue reports whether a run's frames need no review any more. Runs of a serial in doubt may be different parts.
-func (p *partRow) leftQueue() bool { return p.supersededBy != 0 && !p.SerialInDoubt }
+// leftQueue reports whether a run's frames need no review any more: a later run of the same part has ended all that
+// was against it. Runs of a carrier, or of a serial in doubt, are different parts.
+func (p *partRow) leftQueue() bool {
+	return p.supersededBy != 0 && !p.Stands() && !p.SerialInDoubt && !p.Carrier
+}
 
 // partLeftQueue is leftQueue in an UPDATE of results: 1 or 0.
-const partLeftQueue = "(SELECT count(*) FROM parts p WHERE p.n = results.part AND p.superseded_by <> 0 AND p.serial_in_doubt = 0)"
+const partLeftQueue = `(SELECT count(*) FROM parts p WHERE p.n = results.part AND p.superseded_by <> 0
+	AND p.standing = 0 AND p.serial_in_doubt = 0 AND p.carrier = 0)`
 
 // syncQueue takes the open frames of a superseded run out of the review queue, and puts them back when late evidence
 // makes the run count again. Each gets a new revision, so that watchers see it.
 func (t *tx) syncQueue(p *partRow) error {
 	left, was := p.leftQueue(), p.hadLeftQueue
 	p.hadLeftQueue = left
-	if p.Verdict == inspection.Pass || !left && !was {
+	if p.OwnVerdict() == inspection.Pass || !left && !was {
 		return nil
 	}
 	moving := "r.superseded = 1"
@@ -50,30 +53,6 @@ func (t *tx) syncQueue(p *partRow) error {
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
 	if _, err := t.exec(update, sel.args...); err != nil {
 		return fmt.Errorf("write the frames of a superseded run: %w", err)
-	}
-	return nil
-}
-
-// doubtEarlierRuns extends a new doubt about p's serial to the replaced runs that led to it and are not PASS. They may
-// be different parts too, so they return to the review queue.
-func (t *tx) doubtEarlierRuns(p *partRow, others []*partRow, c runChange) error {
-	if !c.joins || !p.SerialInDoubt || len(others) == 0 || others[0].SerialInDoubt {
-		return nil
-	}
-	earlier, err := readParts(t.ctx, t, "SELECT "+partColumns+` FROM parts p INDEXED BY parts_serial
-		WHERE p.serial = ?1 AND p.serial <> '' AND p.line = ?2 AND p.station = ?3 AND p.n <> ?4 ORDER BY p.began DESC LIMIT ?5`,
-		p.Serial, p.Line, p.Station, p.n, len(p.Order.Recent))
-	if err != nil {
-		return err
-	}
-	for _, r := range earlier {
-		if !r.Replaced || r.SerialInDoubt || r.Verdict == inspection.Pass || !slices.Contains(p.Order.Recent, r.Order.Start) {
-			continue
-		}
-		r.SerialInDoubt = true
-		if err := t.rewritePart(r, r.Part); err != nil {
-			return err
-		}
 	}
 	return nil
 }

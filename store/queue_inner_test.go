@@ -120,7 +120,7 @@ func TestQueueLastGood(t *testing.T) {
 func TestQueueKeepsAllPartsOfAReadersErrorText(t *testing.T) {
 	withReviewFixture(t, func(f *reviewFixture) {
 		f.w.maxRuns = 3
-		for i, want := range []int{1, 1, 1, 4, 5} { // until the limit they look like retests
+		for i, want := range []int{1, 2, 3, 4, 5} {
 			f.add("E-17", inspection.Review)
 			if page, err := f.List(f.t.Context(), inspection.Query{Open: true}); err != nil || page.Left != want {
 				f.t.Fatalf("after %d parts: got %d waiting, %v; want %d", i+1, page.Left, err, want)

@@ -119,13 +119,16 @@ func TestQueueHeldResults(t *testing.T) {
 	})
 }
 
-func TestQueueDropsSupersededRuns(t *testing.T) {
+func TestQueueDropsClearedRuns(t *testing.T) {
 	onTwoNodes(t, func(t *testing.T, a, b *store.Store) {
 		queue := inspection.Query{Open: true}
 		record(t, a, frameOfRun(1, "A", "1", inspection.Fail), frameOfRun(2, "A", "1", inspection.Fail))
 		cursor, _, err := b.Changes(t.Context(), "", queue, nil)
 		noError(t, err)
-		record(t, a, frameOfRun(100, "A", "2", inspection.Pass))
+		_, err = b.Repair(t.Context(), inspection.Repair{Serial: "A", By: "Li"})
+		noError(t, err)
+		wantListed(t, b, queue, 1, 2)
+		record(t, a, storetest.TakenNow(frameOfRun(100, "A", "2", inspection.Pass), a, b))
 		wantListed(t, b, queue)
 		var changed []inspection.Result
 		_, _, err = b.Changes(t.Context(), cursor, inspection.Query{Flagged: true}, func(r inspection.Result, _ string) error {

@@ -43,8 +43,9 @@ type row struct {
 	n          int64
 	stub       bool
 	imageState string
-	part       int64 // n of the part that the frame belongs to; 0: none
-	duplicate  bool  // the part had the image already, and does not count this frame
+	part       int64                 // n of the part that the frame belongs to; 0: none
+	duplicate  bool                  // the part had the image already, and does not count this frame
+	counted    inspection.FrameState // as its part has it; set with the evidence
 	inspection.Result
 }
 
@@ -190,10 +191,14 @@ func loadEvidence(ctx context.Context, q querier, rs []*row, d depth) error {
 	if err != nil {
 		return fmt.Errorf("list results: %w", err)
 	}
-	return readPipelined(q,
+	err = readPipelined(q,
 		func(q querier) error { return readJudgements(ctx, q, string(list), byN, d) },
 		func(q querier) error { return readAnnounced(ctx, q, string(list), byN) },
 		func(q querier) error { return readDispositions(ctx, q, string(list), byN) })
+	for _, r := range rs {
+		r.counted = r.State()
+	}
+	return err
 }
 
 func readJudgements(ctx context.Context, q querier, list string, byN map[int64]*row, d depth) error {

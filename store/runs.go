@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -37,9 +37,10 @@ func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
 
 // placement is where a frame belongs.
 type placement struct {
-	part   *partRow   // nil: to no part
-	others []*partRow // the serial's other runs that are not superseded
-	copyOf int64      // the part that has the same image already; then part is nil
+	part     *partRow   // nil: to no part
+	others   []*partRow // the serial's other runs that are not superseded
+	copyOf   int64      // the part that has the same image already; then part is nil
+	replaces *row       // the frame of part that had the same image, which nobody judged
 }
 
 // runsOf reads the runs of a serial that a run supersedes, or with 0 those that none does, the last recorded first.
@@ -72,79 +73,47 @@ func (t *tx) runOf(m member) (to placement, err error) {
 		if to.part, err = readPart(t.ctx, t, namedRun, f.RunID, fresh.Serial, fresh.Line, fresh.Station); err != nil {
 			return to, err
 		}
-		if p := to.part; p != nil && p.supersededBy != 0 && p.Order.HasView(f.View) && !m.inferred {
-			to.part = nil // the camera counts its runs from the start again
+		if to.part != nil && !m.inferred && !to.part.accepts(m) {
+			to.part = nil
 		}
 	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool { return r.Order.Includes(m.at.Taken) }); i >= 0 {
 		to.part = to.others[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
-	if original, err := t.originalOf(t, m, to.part); err != nil || original != 0 {
-		return placement{copyOf: original}, err
+	original, err := t.originalOf(t, m, to.part)
+	if err != nil || original.part == 0 {
+		return to, err
 	}
-	return to, nil
+	return t.placeCopy(m, original, to.others)
+}
+
+// accepts reports whether a frame with the run's id belongs to it. Cameras use their ids again.
+func (p *partRow) accepts(m member) bool {
+	if strings.HasPrefix(p.RunID, inspection.ArmedRunPrefix) { // the node makes these, each for one part
+		return true
+	}
+	if p.Serial == "" { // the id is all that identifies the part
+		return p.Order.Continues(m.at.Taken, m.timeout())
+	}
+	return !p.RepairedBefore(m.at.Taken) && (p.supersededBy == 0 || !p.Order.HasView(m.frame.View))
+}
+
+// timeout is how long the frames of m's part are waited for.
+func (m member) timeout() time.Duration {
+	return cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
 }
 
 func (t *tx) newRun(m member) *partRow {
 	f, at := m.frame, time.UnixMicro(m.received).UTC()
-	serial, wait := f.Serial, cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
+	serial, wait := f.Serial, m.timeout()
 	if inspection.IsNoRead(serial, t.w.noRead) {
 		serial = "" // or all parts that could not be read would be one
 	}
 	return &partRow{earliest: at, deadline: m.at.Received.Add(wait), Part: inspection.Part{
 		Line: f.Key.Line, Station: f.Key.Station, Serial: serial, RunID: f.RunID, Run: 1, First: at, Until: at.Add(wait),
-		Order: inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
+		Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
+		Carrier: slices.Contains(t.w.carriers, f.Key.Line+"/"+f.Key.Station),
 	}}
-}
-
-// sameImage selects from the last frames of a serial (?1) those with an image (?4) that count at a station (?2, ?3).
-const sameImage = `FROM (SELECT n, part, view, line, station, image_xxh128 FROM results INDEXED BY results_serial
-		WHERE serial = ?1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
-	WHERE r.line = ?2 AND r.station = ?3 AND r.image_xxh128 = ?4 AND r.part <> 0`
-
-// defectFound limits sameImage to frames in which a model found a defect.
-var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
-	" AND j.source = 'model' AND j.verdict <> 'PASS')"
-
-func findsDefect(j inspection.Judgement) bool {
-	return j.Source == inspection.SourceModel && j.Verdict != inspection.Pass
-}
-
-// originalOf returns the part that has a frame's image already, or 0. Such a frame is no new measurement. It counts all
-// the same as another view of the same run, and where a model now finds a defect that none found then.
-func (t *tx) originalOf(q querier, m member, p *partRow) (part int64, err error) {
-	if p.Serial == "" || m.xxh128 == "" {
-		return 0, nil
-	}
-	query := "SELECT r.part " + sameImage + " AND (r.view = ?5 OR r.part <> ?6)"
-	args := []any{p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n}
-	if findsDefect(*m.judged) {
-		query += defectFound
-	}
-	rows, err := q.QueryContext(t.ctx, query+" LIMIT 1", args...)
-	if err != nil {
-		return 0, err
-	}
-	if err := one(rows, &part); err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return 0, fmt.Errorf("look for the same image: %w", err)
-	}
-	return part, nil
-}
-
-// copyCounts reports whether the second copy of an image now counts in its part. A person who finds a defect need not
-// know that the image came twice, and a model may find a new one only after the deadline.
-func (t *tx) copyCounts(r *row) (bool, error) {
-	switch {
-	case !r.duplicate || r.Effective.Verdict == inspection.Pass:
-		return false, nil
-	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
-		return true, nil
-	case r.part == 0 || !slices.ContainsFunc(r.Judgements, findsDefect):
-		return false, nil
-	}
-	known, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n "+sameImage+" AND r.n <> ?5"+defectFound+" LIMIT 1",
-		r.Frame.Serial, r.Frame.Key.Line, r.Frame.Key.Station, r.Image.XXH128, r.n)
-	return len(known) == 0, err
 }
 
 // observe notes when a frame of a run was taken.
@@ -160,12 +129,13 @@ func (p *partRow) observe(m member, v inspection.Verdict) {
 type runChange struct {
 	before   inspection.Part
 	revision uint64
-	insert   bool // it has no row yet
-	joins    bool // it is new among the runs of its serial
+	insert   bool               // it has no row yet
+	joins    bool               // it is new among the runs of its serial
+	repair   *inspection.Repair // that was added to it
 }
 
-// saveRun writes a run that changed, and puts it in order with the other runs of its serial. Of the runs that none
-// supersedes, one decides: all others are marked as replaced.
+// saveRun writes a run that changed, and brings the other runs of its serial in line with it. Of the runs that none
+// supersedes, one decides: all others are marked as replaced. That one inherits the findings that still stand.
 func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
 	if !c.joins { // a late view may show that the run is older than it seemed
 		older, err := t.runsOf(&p.Part, p.n)
@@ -175,30 +145,60 @@ func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
 		others = append(others, older...)
 	}
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n })
-	was := make([]partRow, len(others))
-	for i, r := range others {
+	flawed, unread, err := t.runsWithFindings(p, others)
+	if err != nil {
+		return err
+	}
+	related := slices.Concat(others, flawed)
+	was := make([]partRow, len(related))
+	for i, r := range related {
 		was[i] = *r
 	}
-	deciding := orderRuns(p, others)
-	if c.joins && len(others) > 0 {
-		numberRun(p, others)
-		p.SerialInDoubt = t.w.maxRuns > 0 && p.Order.TrackRepeats(others[0].Order, t.w.maxRuns)
-	}
+	deciding := t.relate(p, others, flawed, unread, c)
 	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
 		return err
 	}
-	for i, r := range others {
+	for i, r := range related {
 		before := was[i].Part
 		if r == deciding && p.Event == c.revision {
 			before.Event = 0 // an MES that goes by the last message of a serial must end with the run that decides
-		} else if r.supersededBy == was[i].supersededBy && r.Replaced == before.Replaced && r.Run == before.Run {
+		} else if !r.changedSince(&was[i]) {
 			continue
 		}
 		if err := t.rewritePart(r, before); err != nil {
 			return err
 		}
 	}
-	return t.doubtEarlierRuns(p, others, c)
+	return nil
+}
+
+// relate orders and numbers the runs of p's serial, applies the repair rule, and returns the run that decides. flawed
+// and unread are those of runsWithFindings.
+func (t *tx) relate(p *partRow, others, flawed []*partRow, unread *partRow, c runChange) (deciding *partRow) {
+	all := slices.Concat(others, flawed, []*partRow{p})
+	decided := slices.IndexFunc(all, func(r *partRow) bool { return !r.Replaced })
+	deciding = orderRuns(p, others)
+	if c.joins && len(others) > 0 && !p.Carrier {
+		numberRun(p, others)
+		p.SerialInDoubt = t.w.maxRuns > 0 && p.Order.TrackRepeats(others[0].Order, t.w.maxRuns)
+	}
+	if decided >= 0 && deciding != nil && all[decided] != deciding && !deciding.Carrier {
+		deciding.InheritRepairs(&all[decided].Part)
+	}
+	settled := t.settleFindings(all, unread, c.repair)
+	for _, r := range all {
+		// A new run that does not decide is announced too, and must not say PASS.
+		if (r == deciding || r == p && c.joins && r.supersededBy == 0) && !r.Carrier {
+			r.Inherit(settled)
+		}
+	}
+	return deciding
+}
+
+// changedSince reports whether saveRun has changed a run other than the one that it was given.
+func (p *partRow) changedSince(was *partRow) bool {
+	return p.supersededBy != was.supersededBy || p.Replaced != was.Replaced || p.Run != was.Run ||
+		p.reworkJSON() != was.storedRework
 }
 
 // orderRuns works out which runs are superseded now that p changed, and returns the one that decides.

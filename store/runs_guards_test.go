@@ -9,28 +9,29 @@ import (
 	"github.com/assay-vision/assay/store/pgtest"
 )
 
-// In each of these, one condition alone decides the answer.
+// In each of these, one condition alone decides the answer. They use a fallback, which any later run ends: a defect
+// would stand whatever the order.
 var singleGuards = map[string]func(s *station){
 	"only its age says that an image is old": func(s *station) {
 		old := s.take("1", good)
-		s.measure("2", bad)
+		s.measure("2", notJudged)
 		s.upload(old, byAge)
-		s.want(false, "the FAIL is newer")
+		s.want(false, "the fallback is newer")
 	},
 	"only its number says that an image is old": func(s *station) {
 		old := s.take("1", good)
-		s.measure("2", bad)
+		s.measure("2", notJudged)
 		s.send(old, undated)
-		s.want(false, "the FAIL is newer")
+		s.want(false, "the fallback is newer")
 	},
 	"a run's last view is old": func(s *station) {
 		s.views = []string{"", "bottom"}
 		old := s.take("2", good)
 		old.view = "bottom"
-		s.measure("1", bad)
+		s.measure("1", notJudged)
 		s.measure("2", good)
 		s.upload(old, byAge)
-		s.want(false, "the FAIL is newer than one view")
+		s.want(false, "the fallback is newer than one view")
 	},
 	"another part comes under a run id that was bound": func(s *station) {
 		unread := func() inspection.ResultID {
@@ -40,23 +41,23 @@ var singleGuards = map[string]func(s *station){
 		}
 		_, err := s.store.SetSerial(background, unread(), "A")
 		s.must(err)
-		s.measure("2", bad)
+		s.measure("2", notJudged)
 		unread()
 		s.want(false, "the good image shows another part")
 	},
 	"an image comes again under its run id": func(s *station) {
-		late := s.take("1", bad)
+		late := s.take("1", notJudged)
 		im := s.measure("2", good)
 		s.send(late, byAge)
 		s.upload(im, undated)
-		s.want(false, "nothing was measured since the FAIL came")
+		s.want(false, "nothing was measured since the fallback came")
 	},
 	"an image comes again as another view": func(s *station) {
 		old := s.measure("1", good)
-		s.measure("2", bad)
+		s.measure("2", notJudged)
 		old.run, old.view = "3", "bottom"
 		s.upload(old, undated)
-		s.want(false, "nothing was measured since the FAIL")
+		s.want(false, "nothing was measured since the fallback")
 	},
 	"one image serves two views": func(s *station) {
 		s.views = []string{"", "bottom"}
@@ -69,15 +70,15 @@ var singleGuards = map[string]func(s *station){
 		other := s.take("", good)
 		other.serial, other.session, other.host = "B", "two", "10.0.0.10"
 		s.send(other, byAge)
-		s.measure("1", bad)
+		s.measure("1", notJudged)
 		s.conns["one"].Close()
 		im := s.take("2", good)
 		im.session = "three"
 		s.send(im, byAge)
-		s.want(true, "it replaces its own FAIL")
+		s.want(true, "it replaces its own fallback")
 	},
 	"the clock jumped at the restart before the last": func(s *station) {
-		oldImage(byAge, func(s *station) {
+		oldImage(notJudged, byAge, func(s *station) {
 			s.nodeSkew = 24 * time.Hour
 			s.restart(time.Second)
 			other := s.take("", good)
@@ -85,7 +86,7 @@ var singleGuards = map[string]func(s *station){
 			s.send(other, byAge)
 			s.restart(time.Second)
 		})(s)
-		s.want(false, "the FAIL is newer")
+		s.want(false, "the fallback is newer")
 	},
 	"the node was off for longer than its clock says": func(s *station) {
 		order, err := s.store.AddJobOrder(background, inspection.JobOrder{Line: "L1", Station: "S1", Recipe: "new"})

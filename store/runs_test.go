@@ -83,10 +83,10 @@ var falseYeses = map[string]func(s *station){
 		other.session = "two"
 		s.send(other, byAge)
 	},
-	"an old image states its age":         oldImage(byAge, func(*station) {}),
-	"an old image has only a captured_at": oldImage(byCapturedAt, func(*station) {}),
-	"an old image comes after a restart":  oldImage(byCapturedAt, func(s *station) { s.restart(time.Second) }),
-	"an old image comes after a restart with the clock a day ahead": oldImage(byAge, func(s *station) {
+	"an old image states its age":         oldImage(bad, byAge, func(*station) {}),
+	"an old image has only a captured_at": oldImage(bad, byCapturedAt, func(*station) {}),
+	"an old image comes after a restart":  oldImage(bad, byCapturedAt, func(s *station) { s.restart(time.Second) }),
+	"an old image comes after a restart with the clock a day ahead": oldImage(bad, byAge, func(s *station) {
 		s.nodeSkew = 24 * time.Hour
 		s.restart(time.Second)
 	}),
@@ -116,6 +116,7 @@ var falseYeses = map[string]func(s *station){
 	},
 	"another station has the same name": func(s *station) {
 		s.measure("", bad)
+		s.repair()
 		s.wait(time.Minute)
 		other := s.take("", good)
 		other.session = "two"
@@ -123,11 +124,11 @@ var falseYeses = map[string]func(s *station){
 	},
 }
 
-func oldImage(how dated, between func(*station)) func(*station) {
+func oldImage(newer inspection.Verdict, how dated, between func(*station)) func(*station) {
 	return func(s *station) {
 		old := s.take("", good)
 		s.wait(time.Minute)
-		s.measure("", bad)
+		s.measure("", newer)
 		s.wait(time.Minute)
 		between(s)
 		s.upload(old, how)
@@ -163,7 +164,13 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 						other.serial = "B"
 						s.send(other, byCapturedAt)
 					}
-					s.send(s.take("", good), byCapturedAt)
+					s.repair()
+					s.wait(time.Second)
+					for _, view := range []string{"", "bottom"} {
+						im := s.take("", good)
+						im.view = view
+						s.send(im, byCapturedAt)
+					}
 					s.want(true, "the part is repaired")
 				})
 			})
@@ -176,16 +183,19 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 	for name, play := range map[string]func(s *station){
 		"its bad image is uploaded again": func(s *station) {
 			old := s.measure("1", bad)
+			s.repair()
 			s.measure("2", good)
 			s.upload(old, undated)
 		},
 		"run ids begin anew": func(s *station) {
 			s.measure("1", bad)
 			s.measure("2", bad)
+			s.repair()
 			s.measure("1", good)
 		},
 		"its bad image is uploaded again, and judged after the deadline": func(s *station) {
 			old := s.measure("1", bad)
+			s.repair()
 			s.measure("2", good)
 			s.uploadJudgedLate(old)
 		},
@@ -195,10 +205,11 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 				im := s.take("", v)
 				im.capturedAt = time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC)
 				s.send(im, byCapturedAt)
+				s.repair()
 			}
 		},
 		"a backlog comes at once": func(s *station) {
-			first := s.take("", bad)
+			first := s.take("", notJudged)
 			s.wait(time.Minute)
 			second := s.take("", good)
 			s.wait(time.Minute)
@@ -208,16 +219,19 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 		"it is the second image ever of a camera in 1970": func(s *station) {
 			s.cameraSkew = to1970
 			s.send(s.take("", bad), byCapturedAt)
+			s.repair()
 			s.wait(time.Minute)
 			s.send(s.take("", good), byCapturedAt)
 		},
 		"the node was off overnight": func(s *station) {
 			s.measure("", bad)
 			s.restart(12 * time.Hour)
+			s.repair()
 			s.measure("", good)
 		},
 		"the camera was restarted": func(s *station) {
 			s.measure("1", bad)
+			s.repair()
 			s.conns["one"].Close()
 			im := s.take("2", good)
 			im.session = "two"
@@ -226,7 +240,11 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 		"two cameras belong together": func(s *station) {
 			s.shared = []string{"L1/S1"}
 			s.restart(0)
-			falseYeses["another station has the same name"](s)
+			s.measure("", bad)
+			s.repair()
+			other := s.take("", good)
+			other.session = "two"
+			s.send(other, byAge)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -296,7 +314,7 @@ func TestAYesIsTrueInAnyOrder(t *testing.T) {
 // drawSteps always has three measurements that overtake each other, and repeats after them. By chance alone that is
 // too rare to show that a guard is missing.
 func drawSteps(rt *rapid.T, views int) []string {
-	step := rapid.SampledFrom([]string{"deliver", "measure", "pause", "repeat", "decide", "clock", "restart"})
+	step := rapid.SampledFrom([]string{"deliver", "measure", "pause", "repeat", "decide", "repair", "clock", "restart"})
 	steps := []string{"measure", "measure", "measure"}
 	for range 3 {
 		steps = slices.Concat(steps, slices.Repeat([]string{"deliver"}, views), rapid.SliceOfN(step, 0, 4).Draw(rt, "steps"))
@@ -338,7 +356,7 @@ func playAnyOrder(rt *rapid.T, s *station) {
 			pause(pauses.Draw(rt, "before"))
 			run := rapid.SampledFrom([]string{"", "1", "2"}).Draw(rt, "run")
 			for _, view := range s.views {
-				im := s.take(run, rapid.SampledFrom([]inspection.Verdict{good, bad}).Draw(rt, view))
+				im := s.take(run, rapid.SampledFrom([]inspection.Verdict{good, good, bad, notJudged}).Draw(rt, view))
 				im.view = view
 				waiting = append(waiting, im)
 			}
@@ -352,6 +370,8 @@ func playAnyOrder(rt *rapid.T, s *station) {
 			i, v := rapid.IntRange(0, len(ids)-1).Draw(rt, "which"), rapid.SampledFrom([]inspection.Verdict{good, bad}).Draw(rt, "as")
 			s.decide(ids[i], map[inspection.Verdict]inspection.DispositionKind{good: inspection.JudgedGood, bad: inspection.JudgedBad}[v])
 			judged[arrived[i].pixels] = v
+		case step == "repair" && len(arrived) > 0:
+			s.repair()
 		case step == "clock":
 			s.nodeSkew = skews.Draw(rt, "node clock")
 		case step == "restart":
@@ -363,6 +383,7 @@ func playAnyOrder(rt *rapid.T, s *station) {
 			s.want(false, "the newest image of a view is bad or missing")
 		}
 	}
+	s.repair()
 	pause(time.Minute)
 	for _, view := range s.views {
 		im := s.take("", good)

@@ -28,7 +28,8 @@ type station struct {
 	conns    map[string]*cameras.Conn
 
 	views, shared        []string
-	maxRuns              int
+	carriers             []string
+	maxRuns, maxRetests  int
 	nodeSkew, cameraSkew time.Duration
 	seq                  uint64
 }
@@ -71,7 +72,9 @@ func (s *station) wait(d time.Duration) { <-time.After(d) }
 func (s *station) start() {
 	wall := func() time.Time { return time.Now().Add(s.nodeSkew) }
 	var err error
-	s.store, err = store.Open(background, store.Config{Dir: s.dir, Now: wall, MaxRuns: s.maxRuns}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	cfg := store.Config{Dir: s.dir, Now: wall, MaxRuns: s.maxRuns, Carriers: s.carriers}
+	cfg.Retests.MaxRetests = s.maxRetests
+	s.store, err = store.Open(background, cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	s.must(err)
 	offsets, err := s.store.ClockOffsets(background)
 	s.must(err)
@@ -161,6 +164,14 @@ func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind
 	r, err := s.store.Get(background, id)
 	s.must(err)
 	_, err = s.store.Dispose(background, id, inspection.Disposition{ID: fmt.Sprint(r.Revision), Kind: kind, Operator: "op", Revision: r.Revision})
+	s.must(err)
+}
+
+// repair records a repair of part A, a moment after the last image.
+func (s *station) repair() {
+	s.t.Helper()
+	s.wait(time.Millisecond)
+	_, err := s.store.Repair(background, inspection.Repair{Serial: "A", By: "Li"})
 	s.must(err)
 }
 

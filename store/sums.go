@@ -23,7 +23,7 @@ var (
 	outcomeColumns = []string{"undecided", "false_calls", "confirmed", "missed"}
 
 	partSums = newSumTable("stats_parts", nil,
-		"pass", "review", "fail", "undetermined", "first_runs", "first_pass", "first_good", "escaped")
+		"pass", "review", "fail", "undetermined", "first_runs", "first_pass", "first_good", "escaped", "retested")
 	defectSums   = newSumTable("stats_defects", []string{"class", "code"}, outcomeColumns...)
 	locationSums = newSumTable("stats_locations", []string{"class", "view", "reference", "cell"}, outcomeColumns...)
 	answerSums   = newSumTable("stats_answers", []string{"time_bin", "budget_bin"}, "answers", "late", "budget_us")
@@ -59,7 +59,7 @@ type sumKey struct {
 }
 
 // sumDelta holds a value for each counter of a table.
-type sumDelta [8]int64
+type sumDelta [9]int64
 
 // sumDeltas are changes of rows that are not written yet. The zero value is empty.
 type sumDeltas map[sumKey]sumDelta
@@ -115,7 +115,7 @@ func (t *tx) writeSums(ds sumDeltas) error {
 		if d == (sumDelta{}) {
 			continue
 		}
-		args := append(make([]any, 0, 14), k.step, keyText(k.line), keyText(k.station), keyText(k.recipe), keyText(k.lot), t.w.holder)
+		args := append(make([]any, 0, 15), k.step, keyText(k.line), keyText(k.station), keyText(k.recipe), keyText(k.lot), t.w.holder)
 		args = append(args, k.keys[:len(k.table.keys)]...)
 		for _, n := range d[:len(k.table.counters)] {
 			args = append(args, n)

@@ -98,14 +98,14 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 }
 
 func (f figures) addPart(p inspection.Part, results map[inspection.ResultID]inspection.Result) {
-	byModel, good := p.Complete, p.Run == 1 && p.Verdict == inspection.Pass
+	byModel, good := p.Complete, p.Run == 1 && p.OwnVerdict() == inspection.Pass
 	for _, v := range p.Views {
 		for _, id := range v.Results {
 			byModel = byModel && inspection.Effective(results[id].Judgements, results[id].Announced, nil).Verdict == inspection.Pass
 		}
 	}
-	for name, is := range map[string]bool{p.Verdict.String(): true, "first": p.Run == 1, "first good": good,
-		"first pass": good && byModel, "escaped": byModel && p.Verdict == inspection.Fail} {
+	for name, is := range map[string]bool{p.OwnVerdict().String(): true, "first": p.Run == 1, "first good": good,
+		"first pass": good && byModel, "escaped": byModel && p.OwnVerdict() == inspection.Fail} {
 		for _, by := range dimensions[:5] {
 			if is && (p.Complete || p.Closed) {
 				f.add(by, stats.Key{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Lot: p.Lot}, p.First, name, 1)

@@ -65,7 +65,8 @@ func TestSumsIncludeResultsFromBeforeTheirMigration(t *testing.T) {
 	db, err := sql.Open("sqlite", filepath.Join(dir, "assay.db"))
 	noError(t, err)
 	_, err = db.ExecContext(t.Context(), `DROP TABLE stats_parts; DROP TABLE stats_defects; DROP TABLE stats_locations; DROP TABLE stats_answers;
-		ALTER TABLE parts DROP overruled; ALTER TABLE changes DROP counted; ALTER TABLE changes DROP uncounted;`+string(migration))
+		ALTER TABLE parts DROP overruled; ALTER TABLE changes DROP counted; ALTER TABLE changes DROP uncounted;`+string(migration)+
+		"ALTER TABLE stats_parts ADD COLUMN retested INTEGER NOT NULL DEFAULT 0")
 	noError(t, err)
 	noError(t, db.Close())
 	wantBackfill(t, open(t, dir))

@@ -236,3 +236,48 @@ func TestWhatIsKnownOfAPartLater(t *testing.T) {
 		t.Errorf("the MES heard %v, want FAIL and then once PASS", got)
 	}
 }
+
+// A good image does not hide a defect. The MES, the command line, the interlock and a webhook agree on that.
+func TestADefectStandsUntilItsRepair(t *testing.T) {
+	n, heard := hearing(t)
+	if status := curl(t, n, "PUT", "/v1/job?"+station, `{"recipe": "demo-board", "by": "mes"}`, nil); status != http.StatusOK {
+		t.Fatalf("got %d, want 200", status)
+	}
+	interlock := func(serial string, want int, step string) {
+		t.Helper()
+		answer := &assayv1.MayPassResponse{}
+		got := curl(t, n, "GET", "/v1/interlock?serial="+serial+"&"+station, "", answer)
+		if got != want || !strings.Contains(answer.GetWhy(), step) {
+			t.Fatalf("the interlock answers %d (%s), want %d and %q", got, answer.GetWhy(), want, step)
+		}
+	}
+	for serial, repair := range map[string]func(serial string){
+		"SN1": func(serial string) {
+			body := fmt.Sprintf(`{"serial": %q, "by": "Li", "code": "RESOLDER"}`, serial)
+			if status := curl(t, n, "POST", "/v1/repairs", body, nil); status != http.StatusOK {
+				t.Fatalf("got %d, want 200", status)
+			}
+		},
+		"SN2": func(serial string) {
+			out, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "repair", serial, "--by", "Li")
+			if status != 0 || !strings.Contains(out, "measure it there again") {
+				t.Fatalf("exit status %d\n%s%s", status, out, errs)
+			}
+		},
+	} {
+		photograph(t, n, serial, true)
+		interlock(serial, http.StatusConflict, "assay parts repair")
+		until(t, "the MES heard of the defect", func() bool { return len(heard.of(serial)) == 1 })
+		repair(serial)
+		interlock(serial, http.StatusConflict, "take a new image of view top")
+		until(t, "the MES heard of the repair", func() bool { return len(heard.of(serial)) == 2 })
+		photograph(t, n, serial, false)
+		interlock(serial, http.StatusOK, "PASS")
+		if out, _, _ := assay(t, nil, "--addr", n.GRPC, "parts", serial); !strings.Contains(out, "repaired by Li") {
+			t.Errorf("assay parts does not name the repair:\n%s", out)
+		}
+	}
+	if status := curl(t, n, "POST", "/v1/repairs", `{"serial": "SN3", "by": "Li"}`, nil); status != http.StatusNotFound {
+		t.Errorf("an unknown serial: got %d, want 404", status)
+	}
+}

@@ -72,6 +72,7 @@ func (a *app) partsCommand() *cobra.Command {
 	flags.BoolVar(&watch, "watch", false, "follow changes until interrupted")
 	flags.StringVar(&cursor, "cursor", "", "resume after this cursor")
 	flags.StringVar(&bind, "bind", "", "assign the serial to the part of this result id")
+	cmd.AddCommand(a.repairCommand())
 	return cmd
 }
 
@@ -113,7 +114,7 @@ func viewsOf(p *assayv1.Part) string {
 		}
 		views = append(views, view+state)
 	}
-	text := strings.Join(views, ", ")
+	text := strings.Join(views, ", ") + reworkOf(p)
 	if p.GetReplaced() {
 		text += "; another run decides"
 	}
@@ -220,7 +221,8 @@ func (a *app) interlockCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "interlock SERIAL --line LINE --station STATION",
 		Short: "Check whether a part may leave a station",
-		Long: "Check whether a part may leave a station. Its latest run there must be complete and PASS.\n\n" +
+		Long: "Check whether a part may leave a station. Its latest run there must be complete and PASS,\n" +
+			"and no defect of an earlier run may stand; see 'assay parts repair'.\n\n" +
 			"Exit status: 0 it may, 1 an error (hold the part), 2 wrong usage, 3 it may not.",
 		Example: "  assay interlock SN1 --line line-1 --station station-1 && echo go",
 		Args:    cli.Args(1, 1, "the part's serial"),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -80,6 +81,10 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 	}
 	for _, view := range p.Missing() {
 		addStep(view, errored, "the view is missing")
+	}
+	for _, f := range p.Inherited {
+		name := strings.TrimSpace(fmt.Sprintf("run %d %s", f.Run, f.View))
+		addStep(name, failed, "a defect, rejection or hold of that run still stands")
 	}
 	u.OverallResult = testResult(verdict)
 	if may := inspection.MayPass(&p, inspection.InterlockTerms{}); !may.Yes && verdict == inspection.Pass {

@@ -64,3 +64,17 @@ func TestDefectsAreCountedAsInTheStatistics(t *testing.T) {
 		}
 	}
 }
+
+func TestARepairIsSentWithTheRunThatItFollowed(t *testing.T) {
+	p := inspection.Part{ID: "p2", Number: 2, Serial: "SN1"}
+	p.Repairs = []inspection.Repair{{ID: "old", After: 1}, {ID: "new", By: "Li", Code: "RESOLDER", After: 2}}
+	messages := UnitsRepaired("", p)
+	if len(messages) != 1 {
+		t.Fatalf("got %d messages, want 1", len(messages))
+	}
+	body := messages[0].MessageBody.(unitsRepaired)
+	unit := body.RepairedUnits[0]
+	if body.RepairOperator.OperatorIdentifier != "Li" || unit.UnitIdentifier != "SN1" || unit.Repairs[0].RepairName != "RESOLDER" {
+		t.Errorf("got %+v, want Li's RESOLDER of SN1", body)
+	}
+}

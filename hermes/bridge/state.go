@@ -79,7 +79,7 @@ func replaceFile(file string, data []byte) error {
 // save writes the board down before any message about it is sent.
 func (b *Bridge) save() error {
 	now, was := b.lane.Board(), b.saved
-	if now == was || now != nil && was != nil && now.Place == was.Place && now.RunID == was.RunID && now.Flagged == was.Flagged &&
+	if now == was || now != nil && was != nil && now.Place == was.Place && now.RunID == was.RunID &&
 		now.Available.Equal(was.Available) && now.Seen.Sub(was.Seen).Abs() < saveSeenEvery {
 		return nil
 	}

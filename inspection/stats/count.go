@@ -23,11 +23,14 @@ type Parts struct {
 	FirstPass int64 `json:"firstPass"` // first runs that are PASS and need no disposition for it
 	FirstGood int64 `json:"firstGood"` // first runs that are PASS, with or without a disposition
 	Escaped   int64 `json:"escaped"`   // runs that the model passed and an operator failed
+	Retested  int64 `json:"retested"`  // runs that cleared a called defect without a repair
 }
 
 // Counters returns the fields in a fixed order, which is that of their columns.
 func (p *Parts) Counters() []*int64 {
-	return []*int64{&p.Pass, &p.Review, &p.Fail, &p.Undetermined, &p.FirstRuns, &p.FirstPass, &p.FirstGood, &p.Escaped}
+	return []*int64{
+		&p.Pass, &p.Review, &p.Fail, &p.Undetermined, &p.FirstRuns, &p.FirstPass, &p.FirstGood, &p.Escaped, &p.Retested,
+	}
 }
 
 // Overruled returns 1 for a frame that is PASS only by its dispositions, -1 for one that only they keep from being
@@ -46,7 +49,8 @@ func CountPart(p *inspection.Part, overruled int64) Parts {
 	for _, v := range p.Views {
 		stopped -= int64(v.Frames[inspection.Pass])
 	}
-	is := func(v inspection.Verdict) int64 { return oneIf(p.Verdict == v) }
+	own := p.OwnVerdict() // an inherited finding was counted with its own run
+	is := func(v inspection.Verdict) int64 { return oneIf(own == v) }
 	first, modelPassed := oneIf(p.Run == 1), oneIf(p.Complete && stopped == 0)
 	return Parts{
 		Verdicts:  Verdicts{is(inspection.Pass), is(inspection.Review), is(inspection.Fail), is(inspection.Undetermined)},
@@ -54,6 +58,7 @@ func CountPart(p *inspection.Part, overruled int64) Parts {
 		FirstPass: first * is(inspection.Pass) * modelPassed,
 		FirstGood: first * is(inspection.Pass),
 		Escaped:   is(inspection.Fail) * modelPassed,
+		Retested:  oneIf(p.Retested()),
 	}
 }
 

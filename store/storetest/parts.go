@@ -75,13 +75,13 @@ func runsOfParts(t *testing.T, s Store) {
 			[]shot{{verdict: inspection.Fail}, {second: 1, verdict: inspection.Pass}},
 			[]state{{1, inspection.Fail, true, false, 2}},
 		},
-		"a repaired part passes": {
+		"a later run inherits the FAIL": {
 			[]shot{{verdict: inspection.Fail}, {second: 30, verdict: inspection.Pass}},
-			[]state{{2, inspection.Pass, true, false, 1}, {1, inspection.Fail, true, true, 1}},
+			[]state{{2, inspection.Fail, true, false, 1}, {1, inspection.Fail, true, true, 1}},
 		},
 		"measured again sooner under a run id": {
 			[]shot{{run: "1", verdict: inspection.Fail}, {run: "2", second: 1, verdict: inspection.Pass}},
-			[]state{{2, inspection.Pass, true, false, 1}, {1, inspection.Fail, true, true, 1}},
+			[]state{{2, inspection.Fail, true, false, 1}, {1, inspection.Fail, true, true, 1}},
 		},
 		"a frame without a run id joins the named run": {
 			[]shot{{run: "1", verdict: inspection.Pass}, {second: 1, verdict: inspection.Fail}},

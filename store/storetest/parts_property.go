@@ -32,6 +32,7 @@ func partsAgree(t *testing.T, s Store) {
 				}
 			}
 		}
+		checkDefectsStand(rt, parts)
 		for who, n := range counts {
 			if n != 1 {
 				rt.Fatalf("%d runs of %s count, want one", n, who)
@@ -99,8 +100,26 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 	if !p.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
-	if want := inspection.Strictest(verdicts...); p.Verdict != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
+	if want := inspection.Strictest(verdicts...); p.OwnVerdict() != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
 		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
+	}
+}
+
+// checkDefectsStand checks that the run that decides is no better than any called defect of its serial. The lot has no
+// repairs and no dispositions.
+func checkDefectsStand(rt *rapid.T, parts []inspection.Part) {
+	for _, p := range parts {
+		want := p.OwnVerdict()
+		for _, other := range parts {
+			for _, v := range other.Views {
+				if other.Serial == p.Serial && other.Station == p.Station {
+					want = inspection.Strictest(want, v.Verdict())
+				}
+			}
+		}
+		if p.Serial != "" && !p.Replaced && p.Verdict != want {
+			rt.Fatalf("part %s is %s, the runs of its serial make %s", p.ID, p.Verdict, want)
+		}
 	}
 }
 

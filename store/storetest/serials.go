@@ -51,8 +51,9 @@ func laterRuns(t *testing.T, s Store) {
 	}{
 		"a FAIL just before a PASS stays with the part":          {shot{second: 5, verdict: inspection.Pass}, shot{verdict: inspection.Fail}, 2, 1, inspection.Fail},
 		"a PASS just after a FAIL washes nothing away":           {shot{verdict: inspection.Fail}, shot{second: 5, verdict: inspection.Pass}, 2, 1, inspection.Fail},
-		"a run id tells them apart":                              {shot{verdict: inspection.Fail}, shot{run: "two", second: 5, verdict: inspection.Pass}, 1, 2, inspection.Pass},
-		"an older run counts no more":                            {shot{second: 60, verdict: inspection.Pass}, shot{verdict: inspection.Fail}, 1, 2, inspection.Pass},
+		"a run id tells them apart":                              {shot{verdict: inspection.Fail}, shot{run: "two", second: 5, verdict: inspection.Pass}, 1, 2, inspection.Fail},
+		"an older run counts no more":                            {shot{second: 60, verdict: inspection.Pass}, shot{verdict: inspection.Undetermined}, 1, 2, inspection.Pass},
+		"an older FAIL stands":                                   {shot{second: 60, verdict: inspection.Pass}, shot{verdict: inspection.Fail}, 1, 2, inspection.Fail},
 		"a newer run counts":                                     {shot{verdict: inspection.Pass}, shot{second: 60, verdict: inspection.Fail}, 1, 2, inspection.Fail},
 		"a frame without a run id joins the run that it follows": {shot{second: 5, verdict: inspection.Pass}, shot{run: "r", verdict: inspection.Fail}, 2, 1, inspection.Fail},
 	} {
@@ -85,7 +86,7 @@ func serialsOfRuns(t *testing.T, s Store) {
 	top := of(shot{station: "S1", run: "r", view: "top", views: both, verdict: inspection.Pass})
 	commit(t, s, top)
 	setSerial(t, s, top, "A")
-	bottom := of(shot{station: "S1", run: "r", view: "bottom", views: both, second: 90, verdict: inspection.Pass})
+	bottom := of(shot{station: "S1", run: "r", view: "bottom", views: both, second: 20, verdict: inspection.Pass})
 	commit(t, s, bottom)
 	if p := latest(t, s, "S1", "A"); !p.Complete || p.Verdict != inspection.Pass || p.Run != 1 {
 		t.Errorf("got %+v, want one complete run", p)

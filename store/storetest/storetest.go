@@ -32,6 +32,9 @@ type Store interface {
 	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
 	DisposePart(ctx context.Context, id inspection.ResultID, dispositions ...inspection.Disposition) (inspection.Part, error)
 	CloseParts(ctx context.Context) (closed int, err error)
+	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
+	Now() inspection.Instant
+	CaptureTime(c inspection.Capture) inspection.CaptureTime
 }
 
 // Run runs the suite. open returns an empty store that is closed by t.Cleanup.
@@ -84,6 +87,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"serials that are read later":        laterSerials,
 		"a run's frames get its serial":      serialsOfRuns,
 		"dispositions on parts":              partDispositions,
+		"repairs":                            repairs,
 	} {
 		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) { test(t, open(t)) })
 	}

@@ -22,6 +22,62 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// A reason against a part that a later run does not end by itself.
+type FindingKind int32
+
+const (
+	FindingKind_FINDING_KIND_UNSPECIFIED FindingKind = 0
+	// A model's FAIL or REVIEW. An operator's decision ends it, or a repair and then a passing run.
+	FindingKind_FINDING_KIND_CALLED FindingKind = 1
+	// An operator's rejection. An operator's "good" ends it, or a repair and then a passing run.
+	FindingKind_FINDING_KIND_BAD FindingKind = 2
+	// An operator's hold. Only an operator's decision ends it.
+	FindingKind_FINDING_KIND_HELD FindingKind = 3
+)
+
+// Enum value maps for FindingKind.
+var (
+	FindingKind_name = map[int32]string{
+		0: "FINDING_KIND_UNSPECIFIED",
+		1: "FINDING_KIND_CALLED",
+		2: "FINDING_KIND_BAD",
+		3: "FINDING_KIND_HELD",
+	}
+	FindingKind_value = map[string]int32{
+		"FINDING_KIND_UNSPECIFIED": 0,
+		"FINDING_KIND_CALLED":      1,
+		"FINDING_KIND_BAD":         2,
+		"FINDING_KIND_HELD":        3,
+	}
+)
+
+func (x FindingKind) Enum() *FindingKind {
+	p := new(FindingKind)
+	*p = x
+	return p
+}
+
+func (x FindingKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FindingKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_parts_proto_enumTypes[0].Descriptor()
+}
+
+func (FindingKind) Type() protoreflect.EnumType {
+	return &file_assay_v1_parts_proto_enumTypes[0]
+}
+
+func (x FindingKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FindingKind.Descriptor instead.
+func (FindingKind) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{0}
+}
+
 type Part struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id of the run's first frame.
@@ -42,7 +98,7 @@ type Part struct {
 	RecipeRevision int32  `protobuf:"varint,11,opt,name=recipe_revision,json=recipeRevision,proto3" json:"recipe_revision,omitempty"`
 	// A different recipe that judged another frame of the part; empty if there is none.
 	OtherRecipe string `protobuf:"bytes,12,opt,name=other_recipe,json=otherRecipe,proto3" json:"other_recipe,omitempty"`
-	// The worst verdict of its frames. A missing view counts as UNDETERMINED.
+	// The worst verdict of its frames and of `standing`. A missing view counts as UNDETERMINED.
 	Verdict Verdict `protobuf:"varint,13,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// Every view that the recipe asks for is there.
 	Complete bool `protobuf:"varint,14,opt,name=complete,proto3" json:"complete,omitempty"`
@@ -65,6 +121,13 @@ type Part struct {
 	Number int64 `protobuf:"varint,24,opt,name=number,proto3" json:"number,omitempty"`
 	// Many parts had this serial within minutes. The interlock refuses it.
 	SerialInDoubt bool `protobuf:"varint,25,opt,name=serial_in_doubt,json=serialInDoubt,proto3" json:"serial_in_doubt,omitempty"`
+	// The findings that keep it from passing: its own, then those of the serial's other runs at this station. A replaced
+	// run keeps those of other runs as they were when it was replaced.
+	Standing []*StandingFinding `protobuf:"bytes,26,rep,name=standing,proto3" json:"standing,omitempty"`
+	// The serial's last repairs at this station, up to the next run; the oldest first.
+	Repairs []*Repair `protobuf:"bytes,27,rep,name=repairs,proto3" json:"repairs,omitempty"`
+	// It cleared a called defect without a repair; see the setting parts.max_retests.
+	Retested      bool `protobuf:"varint,28,opt,name=retested,proto3" json:"retested,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -267,6 +330,346 @@ func (x *Part) GetSerialInDoubt() bool {
 	return false
 }
 
+func (x *Part) GetStanding() []*StandingFinding {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
+func (x *Part) GetRepairs() []*Repair {
+	if x != nil {
+		return x.Repairs
+	}
+	return nil
+}
+
+func (x *Part) GetRetested() bool {
+	if x != nil {
+		return x.Retested
+	}
+	return false
+}
+
+type StandingFinding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the run that has it. An operator's decision must name that run, or its frame.
+	PartId string `protobuf:"bytes,1,opt,name=part_id,json=partId,proto3" json:"part_id,omitempty"`
+	Run    int32  `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`
+	// Empty where the frames state none.
+	View string      `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
+	Kind FindingKind `protobuf:"varint,4,opt,name=kind,proto3,enum=assay.v1.FindingKind" json:"kind,omitempty"`
+	// FAIL or REVIEW.
+	Verdict Verdict `protobuf:"varint,5,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
+	// A repair is recorded, and no passing run of the view has followed yet.
+	Repaired      bool `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StandingFinding) Reset() {
+	*x = StandingFinding{}
+	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StandingFinding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StandingFinding) ProtoMessage() {}
+
+func (x *StandingFinding) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StandingFinding.ProtoReflect.Descriptor instead.
+func (*StandingFinding) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StandingFinding) GetPartId() string {
+	if x != nil {
+		return x.PartId
+	}
+	return ""
+}
+
+func (x *StandingFinding) GetRun() int32 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *StandingFinding) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *StandingFinding) GetKind() FindingKind {
+	if x != nil {
+		return x.Kind
+	}
+	return FindingKind_FINDING_KIND_UNSPECIFIED
+}
+
+func (x *StandingFinding) GetVerdict() Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
+}
+
+func (x *StandingFinding) GetRepaired() bool {
+	if x != nil {
+		return x.Repaired
+	}
+	return false
+}
+
+type Repair struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Who repaired the part.
+	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	// The credential with which it was recorded; empty without one.
+	RecordedBy string `protobuf:"bytes,3,opt,name=recorded_by,json=recordedBy,proto3" json:"recorded_by,omitempty"`
+	Code       string `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"`
+	Note       string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
+	// When the node received it.
+	At            *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Repair) Reset() {
+	*x = Repair{}
+	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Repair) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Repair) ProtoMessage() {}
+
+func (x *Repair) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Repair.ProtoReflect.Descriptor instead.
+func (*Repair) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Repair) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Repair) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Repair) GetRecordedBy() string {
+	if x != nil {
+		return x.RecordedBy
+	}
+	return ""
+}
+
+func (x *Repair) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Repair) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Repair) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+type RecordRepairRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required.
+	Serial string `protobuf:"bytes,1,opt,name=serial,proto3" json:"serial,omitempty"`
+	// Without these, the repair applies wherever a finding stands against the serial, or else wherever it has a run.
+	Line    string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
+	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
+	// Who repaired the part. Required without a credential; with one, empty means its name.
+	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	// The plant's code for the repair.
+	Code string `protobuf:"bytes,5,opt,name=code,proto3" json:"code,omitempty"`
+	// At most 1000 bytes.
+	Note string `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
+	// Idempotency key, such as a random UUID. Give one if the call may be repeated: without it, a retry is a new repair,
+	// which also covers defects that were found in between.
+	Id            string `protobuf:"bytes,7,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordRepairRequest) Reset() {
+	*x = RecordRepairRequest{}
+	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordRepairRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordRepairRequest) ProtoMessage() {}
+
+func (x *RecordRepairRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordRepairRequest.ProtoReflect.Descriptor instead.
+func (*RecordRepairRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *RecordRepairRequest) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
+}
+
+func (x *RecordRepairRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *RecordRepairRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *RecordRepairRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RecordRepairRequest) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *RecordRepairRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *RecordRepairRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type RecordRepairResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The run that decides at each station concerned.
+	Parts         []*Part `protobuf:"bytes,1,rep,name=parts,proto3" json:"parts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordRepairResponse) Reset() {
+	*x = RecordRepairResponse{}
+	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordRepairResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordRepairResponse) ProtoMessage() {}
+
+func (x *RecordRepairResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordRepairResponse.ProtoReflect.Descriptor instead.
+func (*RecordRepairResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *RecordRepairResponse) GetParts() []*Part {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
 type PartView struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty where the frames state none.
@@ -283,7 +686,7 @@ type PartView struct {
 
 func (x *PartView) Reset() {
 	*x = PartView{}
-	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	mi := &file_assay_v1_parts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -295,7 +698,7 @@ func (x *PartView) String() string {
 func (*PartView) ProtoMessage() {}
 
 func (x *PartView) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	mi := &file_assay_v1_parts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -308,7 +711,7 @@ func (x *PartView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartView.ProtoReflect.Descriptor instead.
 func (*PartView) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PartView) GetView() string {
@@ -363,7 +766,7 @@ type PartFilter struct {
 
 func (x *PartFilter) Reset() {
 	*x = PartFilter{}
-	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	mi := &file_assay_v1_parts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -375,7 +778,7 @@ func (x *PartFilter) String() string {
 func (*PartFilter) ProtoMessage() {}
 
 func (x *PartFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	mi := &file_assay_v1_parts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -388,7 +791,7 @@ func (x *PartFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartFilter.ProtoReflect.Descriptor instead.
 func (*PartFilter) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PartFilter) GetSerial() string {
@@ -485,7 +888,7 @@ type GetPartRequest struct {
 
 func (x *GetPartRequest) Reset() {
 	*x = GetPartRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	mi := &file_assay_v1_parts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -497,7 +900,7 @@ func (x *GetPartRequest) String() string {
 func (*GetPartRequest) ProtoMessage() {}
 
 func (x *GetPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	mi := &file_assay_v1_parts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -510,7 +913,7 @@ func (x *GetPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPartRequest.ProtoReflect.Descriptor instead.
 func (*GetPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetPartRequest) GetId() string {
@@ -529,7 +932,7 @@ type GetPartResponse struct {
 
 func (x *GetPartResponse) Reset() {
 	*x = GetPartResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	mi := &file_assay_v1_parts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +944,7 @@ func (x *GetPartResponse) String() string {
 func (*GetPartResponse) ProtoMessage() {}
 
 func (x *GetPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	mi := &file_assay_v1_parts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +957,7 @@ func (x *GetPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPartResponse.ProtoReflect.Descriptor instead.
 func (*GetPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetPartResponse) GetPart() *Part {
@@ -577,7 +980,7 @@ type ListPartsRequest struct {
 
 func (x *ListPartsRequest) Reset() {
 	*x = ListPartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[5]
+	mi := &file_assay_v1_parts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +992,7 @@ func (x *ListPartsRequest) String() string {
 func (*ListPartsRequest) ProtoMessage() {}
 
 func (x *ListPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[5]
+	mi := &file_assay_v1_parts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +1005,7 @@ func (x *ListPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartsRequest.ProtoReflect.Descriptor instead.
 func (*ListPartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListPartsRequest) GetFilter() *PartFilter {
@@ -637,7 +1040,7 @@ type ListPartsResponse struct {
 
 func (x *ListPartsResponse) Reset() {
 	*x = ListPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[6]
+	mi := &file_assay_v1_parts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -649,7 +1052,7 @@ func (x *ListPartsResponse) String() string {
 func (*ListPartsResponse) ProtoMessage() {}
 
 func (x *ListPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[6]
+	mi := &file_assay_v1_parts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -662,7 +1065,7 @@ func (x *ListPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartsResponse.ProtoReflect.Descriptor instead.
 func (*ListPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListPartsResponse) GetParts() []*Part {
@@ -692,7 +1095,7 @@ type WatchPartsRequest struct {
 
 func (x *WatchPartsRequest) Reset() {
 	*x = WatchPartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[7]
+	mi := &file_assay_v1_parts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -704,7 +1107,7 @@ func (x *WatchPartsRequest) String() string {
 func (*WatchPartsRequest) ProtoMessage() {}
 
 func (x *WatchPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[7]
+	mi := &file_assay_v1_parts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -717,7 +1120,7 @@ func (x *WatchPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsRequest.ProtoReflect.Descriptor instead.
 func (*WatchPartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchPartsRequest) GetFilter() *PartFilter {
@@ -753,7 +1156,7 @@ type WatchPartsResponse struct {
 
 func (x *WatchPartsResponse) Reset() {
 	*x = WatchPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[8]
+	mi := &file_assay_v1_parts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -765,7 +1168,7 @@ func (x *WatchPartsResponse) String() string {
 func (*WatchPartsResponse) ProtoMessage() {}
 
 func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[8]
+	mi := &file_assay_v1_parts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -778,7 +1181,7 @@ func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsResponse.ProtoReflect.Descriptor instead.
 func (*WatchPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatchPartsResponse) GetParts() []*Part {
@@ -806,7 +1209,7 @@ type SetSerialRequest struct {
 
 func (x *SetSerialRequest) Reset() {
 	*x = SetSerialRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[9]
+	mi := &file_assay_v1_parts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -818,7 +1221,7 @@ func (x *SetSerialRequest) String() string {
 func (*SetSerialRequest) ProtoMessage() {}
 
 func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[9]
+	mi := &file_assay_v1_parts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -831,7 +1234,7 @@ func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialRequest.ProtoReflect.Descriptor instead.
 func (*SetSerialRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetSerialRequest) GetId() string {
@@ -857,7 +1260,7 @@ type SetSerialResponse struct {
 
 func (x *SetSerialResponse) Reset() {
 	*x = SetSerialResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[10]
+	mi := &file_assay_v1_parts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -869,7 +1272,7 @@ func (x *SetSerialResponse) String() string {
 func (*SetSerialResponse) ProtoMessage() {}
 
 func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[10]
+	mi := &file_assay_v1_parts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -882,7 +1285,7 @@ func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialResponse.ProtoReflect.Descriptor instead.
 func (*SetSerialResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SetSerialResponse) GetPart() *Part {
@@ -906,7 +1309,7 @@ type DisposePartRequest struct {
 
 func (x *DisposePartRequest) Reset() {
 	*x = DisposePartRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[11]
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -918,7 +1321,7 @@ func (x *DisposePartRequest) String() string {
 func (*DisposePartRequest) ProtoMessage() {}
 
 func (x *DisposePartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[11]
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -931,7 +1334,7 @@ func (x *DisposePartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposePartRequest.ProtoReflect.Descriptor instead.
 func (*DisposePartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DisposePartRequest) GetId() string {
@@ -965,7 +1368,7 @@ type DisposePartResponse struct {
 
 func (x *DisposePartResponse) Reset() {
 	*x = DisposePartResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[12]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1380,7 @@ func (x *DisposePartResponse) String() string {
 func (*DisposePartResponse) ProtoMessage() {}
 
 func (x *DisposePartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[12]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1393,7 @@ func (x *DisposePartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposePartResponse.ProtoReflect.Descriptor instead.
 func (*DisposePartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DisposePartResponse) GetPart() *Part {
@@ -1018,7 +1421,7 @@ type MayPassRequest struct {
 
 func (x *MayPassRequest) Reset() {
 	*x = MayPassRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[13]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1030,7 +1433,7 @@ func (x *MayPassRequest) String() string {
 func (*MayPassRequest) ProtoMessage() {}
 
 func (x *MayPassRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[13]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1043,7 +1446,7 @@ func (x *MayPassRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MayPassRequest.ProtoReflect.Descriptor instead.
 func (*MayPassRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MayPassRequest) GetSerial() string {
@@ -1094,7 +1497,7 @@ type MayPassResponse struct {
 	Yes bool `protobuf:"varint,1,opt,name=yes,proto3" json:"yes,omitempty"`
 	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty with yes.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
-	// The reason in human-readable form.
+	// The reason and the next step, for a person.
 	Why string `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	// The run that was looked at; absent where there is none.
 	Part *Part `protobuf:"bytes,4,opt,name=part,proto3" json:"part,omitempty"`
@@ -1108,7 +1511,7 @@ type MayPassResponse struct {
 
 func (x *MayPassResponse) Reset() {
 	*x = MayPassResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[14]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1120,7 +1523,7 @@ func (x *MayPassResponse) String() string {
 func (*MayPassResponse) ProtoMessage() {}
 
 func (x *MayPassResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[14]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1133,7 +1536,7 @@ func (x *MayPassResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MayPassResponse.ProtoReflect.Descriptor instead.
 func (*MayPassResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MayPassResponse) GetYes() bool {
@@ -1192,7 +1595,7 @@ type UnitResult struct {
 
 func (x *UnitResult) Reset() {
 	*x = UnitResult{}
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1204,7 +1607,7 @@ func (x *UnitResult) String() string {
 func (*UnitResult) ProtoMessage() {}
 
 func (x *UnitResult) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1217,7 +1620,7 @@ func (x *UnitResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitResult.ProtoReflect.Descriptor instead.
 func (*UnitResult) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UnitResult) GetUnit() string {
@@ -1254,7 +1657,7 @@ type ReleasePartsRequest struct {
 
 func (x *ReleasePartsRequest) Reset() {
 	*x = ReleasePartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1669,7 @@ func (x *ReleasePartsRequest) String() string {
 func (*ReleasePartsRequest) ProtoMessage() {}
 
 func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1682,7 @@ func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
 func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReleasePartsRequest) GetSerials() []string {
@@ -1311,7 +1714,7 @@ type ReleasePartsResponse struct {
 
 func (x *ReleasePartsResponse) Reset() {
 	*x = ReleasePartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1726,7 @@ func (x *ReleasePartsResponse) String() string {
 func (*ReleasePartsResponse) ProtoMessage() {}
 
 func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1739,7 @@ func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
 func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
 }
 
 type ListDeliveriesRequest struct {
@@ -1347,7 +1750,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1762,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1775,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
 }
 
 type ListDeliveriesResponse struct {
@@ -1384,7 +1787,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1396,7 +1799,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1409,7 +1812,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -1439,7 +1842,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1854,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1867,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Delivery) GetName() string {
@@ -1528,7 +1931,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1540,7 +1943,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1553,7 +1956,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -1595,7 +1998,7 @@ type ReplayRequest struct {
 
 func (x *ReplayRequest) Reset() {
 	*x = ReplayRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1607,7 +2010,7 @@ func (x *ReplayRequest) String() string {
 func (*ReplayRequest) ProtoMessage() {}
 
 func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1620,7 +2023,7 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
 func (*ReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplayRequest) GetName() string {
@@ -1645,7 +2048,7 @@ type ReplayResponse struct {
 
 func (x *ReplayResponse) Reset() {
 	*x = ReplayResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +2060,7 @@ func (x *ReplayResponse) String() string {
 func (*ReplayResponse) ProtoMessage() {}
 
 func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,14 +2073,14 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
 func (*ReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf1\x05\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf0\x06\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -1704,7 +2107,35 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\brevision\x18\x15 \x01(\x04R\brevision\x120\n" +
 	"\x05until\x18\x16 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x16\n" +
 	"\x06number\x18\x18 \x01(\x03R\x06number\x12&\n" +
-	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubtJ\x04\b\x17\x10\x18R\x04node\"\x82\x01\n" +
+	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubt\x125\n" +
+	"\bstanding\x18\x1a \x03(\v2\x19.assay.v1.StandingFindingR\bstanding\x12*\n" +
+	"\arepairs\x18\x1b \x03(\v2\x10.assay.v1.RepairR\arepairs\x12\x1a\n" +
+	"\bretested\x18\x1c \x01(\bR\bretestedJ\x04\b\x17\x10\x18R\x04node\"\xc4\x01\n" +
+	"\x0fStandingFinding\x12\x17\n" +
+	"\apart_id\x18\x01 \x01(\tR\x06partId\x12\x10\n" +
+	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
+	"\x04view\x18\x03 \x01(\tR\x04view\x12)\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x15.assay.v1.FindingKindR\x04kind\x12+\n" +
+	"\averdict\x18\x05 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x1a\n" +
+	"\brepaired\x18\x06 \x01(\bR\brepaired\"\x9d\x01\n" +
+	"\x06Repair\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x1f\n" +
+	"\vrecorded_by\x18\x03 \x01(\tR\n" +
+	"recordedBy\x12\x12\n" +
+	"\x04code\x18\x04 \x01(\tR\x04code\x12\x12\n" +
+	"\x04note\x18\x05 \x01(\tR\x04note\x12*\n" +
+	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa3\x01\n" +
+	"\x13RecordRepairRequest\x12\x16\n" +
+	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
+	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x03 \x01(\tR\astation\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x12\n" +
+	"\x04code\x18\x05 \x01(\tR\x04code\x12\x12\n" +
+	"\x04note\x18\x06 \x01(\tR\x04note\x12\x0e\n" +
+	"\x02id\x18\a \x01(\tR\x02id\"<\n" +
+	"\x14RecordRepairResponse\x12$\n" +
+	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\"\x82\x01\n" +
 	"\bPartView\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x16\n" +
@@ -1803,7 +2234,12 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\"\x10\n" +
-	"\x0eReplayResponse2\x91\x05\n" +
+	"\x0eReplayResponse*q\n" +
+	"\vFindingKind\x12\x1c\n" +
+	"\x18FINDING_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
+	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
+	"\x11FINDING_KIND_HELD\x10\x032\xe0\x05\n" +
 	"\vPartService\x12>\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\x12D\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\x12I\n" +
@@ -1812,6 +2248,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\aMayPass\x12\x18.assay.v1.MayPassRequest\x1a\x19.assay.v1.MayPassResponse\x12D\n" +
 	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\x12J\n" +
 	"\vDisposePart\x12\x1c.assay.v1.DisposePartRequest\x1a\x1d.assay.v1.DisposePartResponse\x12M\n" +
+	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\x12M\n" +
 	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\x12S\n" +
 	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\x12;\n" +
 	"\x06Replay\x12\x17.assay.v1.ReplayRequest\x1a\x18.assay.v1.ReplayResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
@@ -1828,86 +2265,100 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 	return file_assay_v1_parts_proto_rawDescData
 }
 
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_parts_proto_goTypes = []any{
-	(*Part)(nil),                   // 0: assay.v1.Part
-	(*PartView)(nil),               // 1: assay.v1.PartView
-	(*PartFilter)(nil),             // 2: assay.v1.PartFilter
-	(*GetPartRequest)(nil),         // 3: assay.v1.GetPartRequest
-	(*GetPartResponse)(nil),        // 4: assay.v1.GetPartResponse
-	(*ListPartsRequest)(nil),       // 5: assay.v1.ListPartsRequest
-	(*ListPartsResponse)(nil),      // 6: assay.v1.ListPartsResponse
-	(*WatchPartsRequest)(nil),      // 7: assay.v1.WatchPartsRequest
-	(*WatchPartsResponse)(nil),     // 8: assay.v1.WatchPartsResponse
-	(*SetSerialRequest)(nil),       // 9: assay.v1.SetSerialRequest
-	(*SetSerialResponse)(nil),      // 10: assay.v1.SetSerialResponse
-	(*DisposePartRequest)(nil),     // 11: assay.v1.DisposePartRequest
-	(*DisposePartResponse)(nil),    // 12: assay.v1.DisposePartResponse
-	(*MayPassRequest)(nil),         // 13: assay.v1.MayPassRequest
-	(*MayPassResponse)(nil),        // 14: assay.v1.MayPassResponse
-	(*UnitResult)(nil),             // 15: assay.v1.UnitResult
-	(*ReleasePartsRequest)(nil),    // 16: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),   // 17: assay.v1.ReleasePartsResponse
-	(*ListDeliveriesRequest)(nil),  // 18: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil), // 19: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),               // 20: assay.v1.Delivery
-	(*RefusedPart)(nil),            // 21: assay.v1.RefusedPart
-	(*ReplayRequest)(nil),          // 22: assay.v1.ReplayRequest
-	(*ReplayResponse)(nil),         // 23: assay.v1.ReplayResponse
-	(Verdict)(0),                   // 24: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),  // 25: google.protobuf.Timestamp
-	(*Word)(nil),                   // 26: assay.v1.Word
+	(FindingKind)(0),               // 0: assay.v1.FindingKind
+	(*Part)(nil),                   // 1: assay.v1.Part
+	(*StandingFinding)(nil),        // 2: assay.v1.StandingFinding
+	(*Repair)(nil),                 // 3: assay.v1.Repair
+	(*RecordRepairRequest)(nil),    // 4: assay.v1.RecordRepairRequest
+	(*RecordRepairResponse)(nil),   // 5: assay.v1.RecordRepairResponse
+	(*PartView)(nil),               // 6: assay.v1.PartView
+	(*PartFilter)(nil),             // 7: assay.v1.PartFilter
+	(*GetPartRequest)(nil),         // 8: assay.v1.GetPartRequest
+	(*GetPartResponse)(nil),        // 9: assay.v1.GetPartResponse
+	(*ListPartsRequest)(nil),       // 10: assay.v1.ListPartsRequest
+	(*ListPartsResponse)(nil),      // 11: assay.v1.ListPartsResponse
+	(*WatchPartsRequest)(nil),      // 12: assay.v1.WatchPartsRequest
+	(*WatchPartsResponse)(nil),     // 13: assay.v1.WatchPartsResponse
+	(*SetSerialRequest)(nil),       // 14: assay.v1.SetSerialRequest
+	(*SetSerialResponse)(nil),      // 15: assay.v1.SetSerialResponse
+	(*DisposePartRequest)(nil),     // 16: assay.v1.DisposePartRequest
+	(*DisposePartResponse)(nil),    // 17: assay.v1.DisposePartResponse
+	(*MayPassRequest)(nil),         // 18: assay.v1.MayPassRequest
+	(*MayPassResponse)(nil),        // 19: assay.v1.MayPassResponse
+	(*UnitResult)(nil),             // 20: assay.v1.UnitResult
+	(*ReleasePartsRequest)(nil),    // 21: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),   // 22: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),  // 23: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil), // 24: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),               // 25: assay.v1.Delivery
+	(*RefusedPart)(nil),            // 26: assay.v1.RefusedPart
+	(*ReplayRequest)(nil),          // 27: assay.v1.ReplayRequest
+	(*ReplayResponse)(nil),         // 28: assay.v1.ReplayResponse
+	(Verdict)(0),                   // 29: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),  // 30: google.protobuf.Timestamp
+	(*Word)(nil),                   // 31: assay.v1.Word
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	24, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
-	1,  // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	25, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
-	25, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
-	25, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
-	24, // 5: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	24, // 6: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	25, // 7: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	25, // 8: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
-	0,  // 9: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
-	2,  // 10: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
-	0,  // 11: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
-	2,  // 12: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	0,  // 13: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	0,  // 14: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	26, // 15: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
-	0,  // 16: assay.v1.DisposePartResponse.part:type_name -> assay.v1.Part
-	25, // 17: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
-	0,  // 18: assay.v1.MayPassResponse.part:type_name -> assay.v1.Part
-	25, // 19: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
-	15, // 20: assay.v1.MayPassResponse.units:type_name -> assay.v1.UnitResult
-	20, // 21: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	25, // 22: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	21, // 23: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	25, // 24: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	25, // 25: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
-	3,  // 26: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	5,  // 27: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	7,  // 28: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	13, // 29: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
-	9,  // 30: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	11, // 31: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
-	16, // 32: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
-	18, // 33: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	22, // 34: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
-	4,  // 35: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	6,  // 36: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	8,  // 37: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	14, // 38: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
-	10, // 39: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	12, // 40: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
-	17, // 41: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
-	19, // 42: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	23, // 43: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
-	35, // [35:44] is the sub-list for method output_type
-	26, // [26:35] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	29, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	6,  // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
+	30, // 2: assay.v1.Part.first:type_name -> google.protobuf.Timestamp
+	30, // 3: assay.v1.Part.last:type_name -> google.protobuf.Timestamp
+	30, // 4: assay.v1.Part.until:type_name -> google.protobuf.Timestamp
+	2,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
+	3,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
+	0,  // 7: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	29, // 8: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	30, // 9: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	1,  // 10: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
+	29, // 11: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	29, // 12: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	30, // 13: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	30, // 14: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 15: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
+	7,  // 16: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 17: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
+	7,  // 18: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 19: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 20: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	31, // 21: assay.v1.DisposePartRequest.words:type_name -> assay.v1.Word
+	1,  // 22: assay.v1.DisposePartResponse.part:type_name -> assay.v1.Part
+	30, // 23: assay.v1.MayPassRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 24: assay.v1.MayPassResponse.part:type_name -> assay.v1.Part
+	30, // 25: assay.v1.MayPassResponse.answered:type_name -> google.protobuf.Timestamp
+	20, // 26: assay.v1.MayPassResponse.units:type_name -> assay.v1.UnitResult
+	25, // 27: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	30, // 28: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	26, // 29: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	30, // 30: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	30, // 31: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
+	8,  // 32: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	10, // 33: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	12, // 34: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 35: assay.v1.PartService.MayPass:input_type -> assay.v1.MayPassRequest
+	14, // 36: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	16, // 37: assay.v1.PartService.DisposePart:input_type -> assay.v1.DisposePartRequest
+	4,  // 38: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	21, // 39: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	23, // 40: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	27, // 41: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
+	9,  // 42: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	11, // 43: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	13, // 44: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 45: assay.v1.PartService.MayPass:output_type -> assay.v1.MayPassResponse
+	15, // 46: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	17, // 47: assay.v1.PartService.DisposePart:output_type -> assay.v1.DisposePartResponse
+	5,  // 48: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	22, // 49: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	24, // 50: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	28, // 51: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
+	42, // [42:52] is the sub-list for method output_type
+	32, // [32:42] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -1922,13 +2373,14 @@ func file_assay_v1_parts_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   24,
+			NumEnums:      1,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_assay_v1_parts_proto_goTypes,
 		DependencyIndexes: file_assay_v1_parts_proto_depIdxs,
+		EnumInfos:         file_assay_v1_parts_proto_enumTypes,
 		MessageInfos:      file_assay_v1_parts_proto_msgTypes,
 	}.Build()
 	File_assay_v1_parts_proto = out.File

@@ -25,6 +25,7 @@ const (
 	PartService_MayPass_FullMethodName        = "/assay.v1.PartService/MayPass"
 	PartService_SetSerial_FullMethodName      = "/assay.v1.PartService/SetSerial"
 	PartService_DisposePart_FullMethodName    = "/assay.v1.PartService/DisposePart"
+	PartService_RecordRepair_FullMethodName   = "/assay.v1.PartService/RecordRepair"
 	PartService_ReleaseParts_FullMethodName   = "/assay.v1.PartService/ReleaseParts"
 	PartService_ListDeliveries_FullMethodName = "/assay.v1.PartService/ListDeliveries"
 	PartService_Replay_FullMethodName         = "/assay.v1.PartService/Replay"
@@ -46,12 +47,16 @@ type PartServiceClient interface {
 	WatchParts(ctx context.Context, in *WatchPartsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPartsResponse], error)
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
 	MayPass(ctx context.Context, in *MayPassRequest, opts ...grpc.CallOption) (*MayPassResponse, error)
-	// Sets the serial of a part that was measured without one. Its frames get it too, and so do those that come later
-	// under its run_id. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
+	// Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of
+	// its run. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
 	SetSerial(ctx context.Context, in *SetSerialRequest, opts ...grpc.CallOption) (*SetSerialResponse, error)
 	// Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of
 	// ResultService.Dispose, and FAILED_PRECONDITION for a part without any image.
 	DisposePart(ctx context.Context, in *DisposePartRequest, opts ...grpc.CallOption) (*DisposePartResponse, error)
+	// Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the
+	// views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS
+	// where the id is that of a different repair. HTTP: POST /v1/repairs.
+	RecordRepair(ctx context.Context, in *RecordRepairRequest, opts ...grpc.CallOption) (*RecordRepairResponse, error)
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
 	ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error)
@@ -138,6 +143,16 @@ func (c *partServiceClient) DisposePart(ctx context.Context, in *DisposePartRequ
 	return out, nil
 }
 
+func (c *partServiceClient) RecordRepair(ctx context.Context, in *RecordRepairRequest, opts ...grpc.CallOption) (*RecordRepairResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RecordRepairResponse)
+	err := c.cc.Invoke(ctx, PartService_RecordRepair_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *partServiceClient) ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReleasePartsResponse)
@@ -184,12 +199,16 @@ type PartServiceServer interface {
 	WatchParts(*WatchPartsRequest, grpc.ServerStreamingServer[WatchPartsResponse]) error
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
 	MayPass(context.Context, *MayPassRequest) (*MayPassResponse, error)
-	// Sets the serial of a part that was measured without one. Its frames get it too, and so do those that come later
-	// under its run_id. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
+	// Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of
+	// its run. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
 	SetSerial(context.Context, *SetSerialRequest) (*SetSerialResponse, error)
 	// Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of
 	// ResultService.Dispose, and FAILED_PRECONDITION for a part without any image.
 	DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error)
+	// Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the
+	// views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS
+	// where the id is that of a different repair. HTTP: POST /v1/repairs.
+	RecordRepair(context.Context, *RecordRepairRequest) (*RecordRepairResponse, error)
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
 	ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error)
@@ -224,6 +243,9 @@ func (UnimplementedPartServiceServer) SetSerial(context.Context, *SetSerialReque
 }
 func (UnimplementedPartServiceServer) DisposePart(context.Context, *DisposePartRequest) (*DisposePartResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DisposePart not implemented")
+}
+func (UnimplementedPartServiceServer) RecordRepair(context.Context, *RecordRepairRequest) (*RecordRepairResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecordRepair not implemented")
 }
 func (UnimplementedPartServiceServer) ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReleaseParts not implemented")
@@ -356,6 +378,24 @@ func _PartService_DisposePart_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PartService_RecordRepair_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecordRepairRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PartServiceServer).RecordRepair(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PartService_RecordRepair_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PartServiceServer).RecordRepair(ctx, req.(*RecordRepairRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PartService_ReleaseParts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReleasePartsRequest)
 	if err := dec(in); err != nil {
@@ -436,6 +476,10 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DisposePart",
 			Handler:    _PartService_DisposePart_Handler,
+		},
+		{
+			MethodName: "RecordRepair",
+			Handler:    _PartService_RecordRepair_Handler,
 		},
 		{
 			MethodName: "ReleaseParts",

@@ -1,0 +1,46 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func (g *partService) RecordRepair(ctx context.Context, r *assayv1.RecordRepairRequest) (*assayv1.RecordRepairResponse, error) {
+	resp, err := g.srv.recordRepair(ctx, r)
+	if err != nil {
+		return nil, g.srv.fail(ctx, "RecordRepair", err)
+	}
+	return resp, nil
+}
+
+func (s *Server) handleRepair(r *http.Request, body *assayv1.RecordRepairRequest) (*assayv1.RecordRepairResponse, error) {
+	return s.recordRepair(r.Context(), body)
+}
+
+// recordRepair keeps both names: an MES reports, under its own key, the repairs that many people make.
+func (s *Server) recordRepair(ctx context.Context, r *assayv1.RecordRepairRequest) (*assayv1.RecordRepairResponse, error) {
+	caller := author(ctx, "")
+	parts, err := s.deps.Parts.Repair(ctx, inspection.Repair{
+		Serial:     inspection.CleanName(r.GetSerial()),
+		Line:       inspection.CleanName(r.GetLine()),
+		Station:    inspection.CleanName(r.GetStation()),
+		ID:         r.GetId(),
+		By:         cmp.Or(inspection.CleanName(r.GetBy()), caller),
+		RecordedBy: caller,
+		Code:       inspection.CleanName(r.GetCode()),
+		Note:       r.GetNote(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.RecordRepairResponse{}
+	for _, p := range parts {
+		resp.Parts = append(resp.Parts, proto.FromPart(p))
+	}
+	return resp, nil
+}

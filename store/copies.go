@@ -1,0 +1,102 @@
+package store
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// sameImage selects from the last frames of a serial (?1) those with an image (?4) that count at a station (?2, ?3).
+const sameImage = `FROM (SELECT n, part, view, line, station, image_xxh128 FROM results INDEXED BY results_serial
+		WHERE serial = ?1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
+	WHERE r.line = ?2 AND r.station = ?3 AND r.image_xxh128 = ?4 AND r.part <> 0`
+
+// defectFound limits sameImage to frames in which a model found a defect.
+var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
+	" AND j.source = 'model' AND j.verdict <> 'PASS')"
+
+func findsDefect(j inspection.Judgement) bool {
+	return j.Source == inspection.SourceModel && j.Verdict != inspection.Pass
+}
+
+// original is the last frame that had an image before.
+type original struct {
+	part   int64 // 0: the image is new
+	judged bool  // by a model
+}
+
+// originalOf finds the part that has a frame's image already. Such a frame is no new measurement. It counts all
+// the same as another view of the same run, and where a model now finds a defect that none found then.
+func (t *tx) originalOf(q querier, m member, p *partRow) (found original, err error) {
+	if p.Serial == "" || m.xxh128 == "" {
+		return found, nil
+	}
+	query := "SELECT r.part, (SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") +
+		" AND j.source = 'model') " + sameImage + " AND (r.view = ?5 OR r.part <> ?6)"
+	args := []any{p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n}
+	if findsDefect(*m.judged) {
+		query += defectFound
+	}
+	rows, err := q.QueryContext(t.ctx, query+" LIMIT 1", args...)
+	if err != nil {
+		return found, err
+	}
+	var judgements int
+	if err := one(rows, &found.part, &judgements); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return found, fmt.Errorf("look for the same image: %w", err)
+	}
+	found.judged = judgements > 0
+	return found, nil
+}
+
+// placeCopy places a frame whose image its serial has already. If this is the image's first judgement by a model, the
+// frame takes the place of the one that counts so far, in that one's run. others are the runs that none supersedes.
+func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, error) {
+	asCopy := placement{copyOf: of.part}
+	if of.judged || m.judged.Source != inspection.SourceModel {
+		return asCopy, nil
+	}
+	k := m.frame.Key
+	counted, err := t.readLoaded("results r WHERE r.n IN (SELECT r.n "+sameImage+" AND r.view = ?5) AND r.duplicate = 0",
+		m.frame.Serial, k.Line, k.Station, m.xxh128, m.frame.View)
+	if err != nil || len(counted) != 1 || !counted[0].Unjudged() {
+		return asCopy, err
+	}
+	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", counted[0].part)
+	if err != nil || p == nil {
+		return asCopy, err
+	}
+	return placement{part: p, others: others, replaces: counted[0]}, nil
+}
+
+// discount turns a frame of p into a copy, which counts for nothing and needs no review.
+func (t *tx) discount(r *row, p *partRow) error {
+	t.sums.trackResult(r)
+	revision, err := t.nextRevision()
+	if err != nil {
+		return err
+	}
+	p.Remove(r.Frame.View, r.Effective.Verdict)
+	_, err = t.exec("UPDATE results SET duplicate = 1, open = 0, superseded = 0, revision = ?2 WHERE n = ?1",
+		r.n, int64(revision))
+	return err
+}
+
+// copyCounts reports whether the second copy of an image now counts in its part. A person who finds a defect need not
+// know that the image came twice, and a model may find a new one only after the deadline.
+func (t *tx) copyCounts(r *row) (bool, error) {
+	switch {
+	case !r.duplicate || r.Effective.Verdict == inspection.Pass:
+		return false, nil
+	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
+		return true, nil
+	case r.part == 0 || !slices.ContainsFunc(r.Judgements, findsDefect):
+		return false, nil
+	}
+	known, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n "+sameImage+" AND r.n <> ?5"+defectFound+" LIMIT 1",
+		r.Frame.Serial, r.Frame.Key.Line, r.Frame.Key.Station, r.Image.XXH128, r.n)
+	return len(known) == 0, err
+}
