@@ -17,7 +17,8 @@ import (
 const (
 	remeasureAfter = time.Second            // the least time between two runs of a part
 	askAgainAfter  = 100 * time.Millisecond // for a good part that waits
-	lateBy         = 2 * time.Second        // age of an image that is sent after a newer one
+	lateBy         = 2 * time.Second        // by so much an image that is held back is older than the next one
+	maxBench       = 50                     // parts that wait for their repair to be recorded
 )
 
 // part is a serial at a station.
@@ -26,6 +27,12 @@ type part struct {
 	serial  string
 	runs    []*run // in the order of capture; the run id is the index plus 1
 	lastBad int    // id of the newest run with a defective frame that a node confirmed as recorded
+	shown   int    // id of the newest defective run that an interlock has shown, so that the database has it
+
+	// How many runs it had when a repair was last sent, and when one was last confirmed.
+	repairSent, repaired int
+	repairTried          time.Time
+	late                 *run // a good image from before its defect, which is sent after its repair
 
 	since, asked time.Time // it waits for its yes since then, and was last asked for
 	refusal      string
@@ -33,6 +40,11 @@ type part struct {
 }
 
 func (p *part) last() *run { return p.runs[len(p.runs)-1] }
+
+// needsRepair reports whether the part has a defect that no confirmed repair covers.
+func (p *part) needsRepair() bool {
+	return slices.ContainsFunc(p.runs[p.repaired:], func(r *run) bool { return !r.good })
+}
 
 type run struct {
 	part    *part
@@ -60,6 +72,8 @@ type ledger struct {
 	frames   []*frame
 	rejected []*part // in the order in which their defects were confirmed; a part may have been repaired since
 	waiting  []*part // good parts whose yes is timed, the oldest first
+	bench    []*part // their repair is to be recorded
+	returned []*part // from the bench, to be measured again
 	timed    func(*station) bool
 	row      Row
 }
@@ -85,35 +99,119 @@ func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
 	return r
 }
 
-// next returns what a station measures now, in the order of sending.
-func (l *ledger) next(s *station, now time.Time) []*run {
+// next returns what a station sends now.
+func (l *ledger) next(s *station, now time.Time) *run {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rested := func(p *part) bool { return now.Sub(p.last().taken) >= remeasureAfter }
 	for _, p := range l.waiting {
-		if p.station == s && p.again && rested(p) {
+		if p.station == s && p.again && rested(p) && !slices.Contains(l.bench, p) {
 			l.row.Remeasured++
-			return []*run{l.newRun(p, true, now)}
+			return l.newRun(p, true, now)
 		}
 	}
-	if rand.N(25) == 0 { // a good image arrives after the newer one that shows the defect
-		p := l.newPart(s)
-		old := l.newRun(p, true, now.Add(-lateBy))
-		return []*run{l.newRun(p, false, now), old}
+	if i := slices.IndexFunc(l.returned, func(p *part) bool { return p.station == s }); i >= 0 {
+		p := l.returned[i]
+		l.returned = slices.Delete(l.returned, i, i+1)
+		return l.afterRepair(p, now)
 	}
-	var r *run
+	if rand.N(25) == 0 && len(l.bench) < maxBench {
+		return l.holdBackAnImage(s, now)
+	}
 	if known := l.parts[s]; len(known) > 0 && rand.N(4) > 0 {
-		if p := known[rand.N(len(known))]; p.since.IsZero() && rested(p) {
-			r = l.newRun(p, !p.last().good, now)
+		p := known[rand.N(len(known))]
+		if p.since.IsZero() && rested(p) && !slices.Contains(l.bench, p) && !slices.Contains(l.returned, p) {
+			if r := l.comeAgain(p, now); r != nil {
+				return r
+			}
 		}
 	}
-	if r == nil {
-		r = l.newRun(l.newPart(s), rand.N(4) > 0, now)
+	return l.timeIfGood(l.newRun(l.newPart(s), rand.N(4) > 0, now))
+}
+
+// comeAgain returns the next run of a known part, or nil if it goes to the repair bench first.
+func (l *ledger) comeAgain(p *part, now time.Time) *run {
+	switch {
+	case !p.needsRepair():
+		return l.timeIfGood(l.newRun(p, !p.last().good, now))
+	case p.shown > p.repairSent && rand.N(2) == 0: // nobody has repaired it, so this good image must not pass
+		l.rejected = append(l.rejected, p)
+		return l.newRun(p, true, now)
+	case len(l.bench) < maxBench:
+		l.bench = append(l.bench, p)
 	}
-	if r.good && l.timed(s) {
-		r.part.since, l.waiting = now, append(l.waiting, r.part)
+	return nil
+}
+
+// holdBackAnImage returns the defective run of a new part, whose earlier good image arrives only after its repair.
+func (l *ledger) holdBackAnImage(s *station, now time.Time) *run {
+	p := l.newPart(s)
+	sent := len(l.frames)
+	p.late = l.newRun(p, true, now.Add(-lateBy))
+	l.frames = l.frames[:sent]
+	l.bench = append(l.bench, p)
+	return l.newRun(p, false, now)
+}
+
+func (l *ledger) afterRepair(p *part, now time.Time) *run {
+	late := p.late
+	if late == nil {
+		return l.timeIfGood(l.newRun(p, true, now))
 	}
-	return []*run{r}
+	p.late = nil
+	l.frames = append(l.frames, late.frames...)
+	l.rejected = append(l.rejected, p)
+	return late
+}
+
+func (l *ledger) timeIfGood(r *run) *run {
+	if r.good && l.timed(r.part.station) {
+		r.part.since = r.taken
+		l.waiting = append(l.waiting, r.part)
+	}
+	return r
+}
+
+// repair is one attempt to record the repair of a part.
+type repair struct {
+	part *part
+	runs int // that the part had
+}
+
+// nextRepair picks a part of the bench whose frames are all recorded, first one that waits for its yes. It is nil where
+// there is none. Another node may try the same part a second later.
+func (l *ledger) nextRepair(now time.Time) *repair {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var next *part
+	for _, p := range l.bench {
+		underWay := slices.ContainsFunc(p.last().frames, func(f *frame) bool { return f.settled.IsZero() })
+		if !underWay && now.Sub(p.repairTried) >= time.Second && (next == nil || next.since.IsZero() && !p.since.IsZero()) {
+			next = p
+		}
+	}
+	if next == nil {
+		return nil
+	}
+	next.repairTried = now
+	next.repairSent = len(next.runs)
+	return &repair{next, len(next.runs)}
+}
+
+// repairRecorded sends a part back to its station.
+func (l *ledger) repairRecorded(r *repair) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := r.part
+	if r.runs != len(p.runs) || !slices.Contains(l.bench, p) {
+		return // another node was first
+	}
+	l.row.Repairs++
+	p.repaired = r.runs
+	l.bench = slices.DeleteFunc(l.bench, func(other *part) bool { return other == p })
+	if p.again = !p.since.IsZero(); !p.again {
+		l.returned = append(l.returned, p)
+	}
 }
 
 // decided notes the verdict that the camera acted on.
@@ -155,10 +253,11 @@ func (l *ledger) confirm(f *frame) {
 type question struct {
 	part    *part
 	lastBad int
+	shown   int
 	last    *run
 }
 
-func (p *part) question() *question { return &question{p, p.lastBad, p.last()} }
+func (p *part) question() *question { return &question{p, p.lastBad, p.shown, p.last()} }
 
 // suspect picks a part that once was good and then bad, mostly a recent one. It is nil where there is none.
 func (l *ledger) suspect() *question {
@@ -188,7 +287,7 @@ func (l *ledger) due() *question {
 }
 
 // answered checks an answer. A yes must rest on a good run that is newer than each defect confirmed before the
-// question.
+// question, and on a repair of each defect that the database had.
 func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -197,10 +296,10 @@ func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time
 	id, _ := strconv.Atoi(a.GetPart().GetRunId()) // 0 is a false yes
 	switch {
 	case !a.GetYes():
-		p.refusal = a.GetRefusal() + " " + a.GetWhy()
-		if a.GetRefusal() != "" && q.last == p.last() {
-			p.again = q.last.spoiled || a.GetRefusal() == "IN_DOUBT" && strings.Contains(a.GetWhy(), "measured again")
-		}
+		l.refused(q, a, id)
+	case q.shown > p.repairSent:
+		l.row.FalseYes++
+		l.row.notef("%s: false yes to %s on run %d; nobody repaired run %d", now.Format(clockFormat), p.serial, id, q.shown)
 	case id <= q.lastBad || id > len(p.runs) || !p.runs[id-1].good:
 		l.row.FalseYes++
 		l.row.notef("%s: false yes to %s on run %d; run %d was confirmed as defective", now.Format(clockFormat), p.serial, id, q.lastBad)
@@ -208,6 +307,25 @@ func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time
 		l.row.Timed++
 		l.endWait(p, now)
 	}
+}
+
+// refused follows the remedy that a refusal names for a good part. id is that of the run that it rests on.
+func (l *ledger) refused(q *question, a *assayv1.MayPassResponse, id int) {
+	p := q.part
+	p.refusal = a.GetRefusal() + " " + a.GetWhy()
+	if id > 0 && id <= len(p.runs) && !p.runs[id-1].good && a.GetPart().GetVerdict() == assayv1.Verdict_VERDICT_FAIL {
+		p.shown = max(p.shown, id)
+	}
+	if a.GetRefusal() == "" || q.last != p.last() || p.since.IsZero() || slices.Contains(l.bench, p) {
+		return
+	}
+	inspected := id == q.last.id && a.GetPart().GetComplete()
+	if inspected && p.repaired < id && strings.Contains(a.GetWhy(), "assay parts repair") {
+		l.bench = append(l.bench, p) // its repair was lost, or was recorded before a journal's FAIL
+		return
+	}
+	p.again = p.again || q.last.spoiled || inspected && strings.Contains(a.GetWhy(), "take a new image") ||
+		a.GetRefusal() == "IN_DOUBT" && strings.Contains(a.GetWhy(), "measured again")
 }
 
 func (l *ledger) endWait(p *part, now time.Time) {
@@ -247,13 +365,13 @@ func (l *ledger) diskLost(node int, since time.Time) {
 	}
 }
 
-// defective returns a question for each part whose last run was bad.
+// defective returns a question for each part whose last run was bad, or that nobody has repaired.
 func (l *ledger) defective() (all []*question) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, parts := range l.parts {
 		for _, p := range parts {
-			if !p.last().good {
+			if !p.last().good || p.shown > p.repairSent {
 				all = append(all, p.question())
 			}
 		}

@@ -40,6 +40,24 @@ func TestLedgerKnowsAFalseYes(t *testing.T) {
 	}
 }
 
+func TestLedgerDemandsARepair(t *testing.T) {
+	for repaired, want := range map[bool]int{false: 1, true: 0} {
+		l := newLedger()
+		p := history(l, "b")
+		failed := &assayv1.Part{RunId: "1", Verdict: assayv1.Verdict_VERDICT_FAIL}
+		l.answered(p.question(), &assayv1.MayPassResponse{Refusal: "VERDICT", Part: failed}, time.Now())
+		if repaired {
+			l.bench = append(l.bench, p)
+			l.repairRecorded(l.nextRepair(time.Now()))
+		}
+		l.newRun(p, true, time.Now())
+		l.answered(p.question(), yesOn(2), time.Now())
+		if got := l.counts().FalseYes; got != want {
+			t.Errorf("repaired %v: %d false, want %d", repaired, got, want)
+		}
+	}
+}
+
 func TestLedgerAuditsTheDatabase(t *testing.T) {
 	for name, c := range map[string]struct {
 		copies         int
@@ -81,7 +99,7 @@ func TestLedgerTimesAPartFromItsFirstGoodRun(t *testing.T) {
 	}
 	q := l.due()
 	l.answered(q, &assayv1.MayPassResponse{Refusal: "IN_DOUBT", Why: "must be measured again"}, began)
-	again := l.next(stations[0], began.Add(yesWithin))[0]
+	again := l.next(stations[0], began.Add(yesWithin))
 	l.answered(q, yesOn(again.id), began.Add(yesWithin+time.Second))
 	if r := l.counts(); again.part != q.part || r.SlowestYes != yesWithin+time.Second || r.Failure() == "" {
 		t.Errorf("got %v, want a failure after 11 s", r)

@@ -65,12 +65,9 @@ func (p *plant) startLine() {
 		l.streams = append(l.streams, streams...)
 		l.sending.Go(func() {
 			pause(ctx, rand.N(cycle))
-			for tick := time.Tick(cycle); ctx.Err() == nil; {
-				for _, r := range p.ledger.next(s, time.Now()) {
-					for _, f := range r.frames {
-						p.send(l, streams[f.camera], f)
-					}
-					<-tick
+			for tick := time.Tick(cycle); ctx.Err() == nil; <-tick {
+				for _, f := range p.ledger.next(s, time.Now()).frames {
+					p.send(l, streams[f.camera], f)
 				}
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -31,9 +32,13 @@ type reply struct {
 }
 
 func (n *node) get(path string, timeout time.Duration) reply {
+	return n.call(http.MethodGet, path, "", timeout)
+}
+
+func (n *node) call(method, path, content string, timeout time.Duration) reply {
 	ctx, cancel := context.WithTimeout(n.plant.ctx, timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.addr(httpPort)+path, nil)
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.addr(httpPort)+path, strings.NewReader(content))
 	n.plant.must(err)
 	response, err := n.plant.client.Do(request)
 	if err != nil {
@@ -77,6 +82,24 @@ func (n *node) keepAsking(every time.Duration, pick func() *question) {
 	for ctx := n.plant.ctx; pause(ctx, every); {
 		if q := pick(); q != nil && !n.ask(q) {
 			pause(ctx, 50*time.Millisecond)
+		}
+	}
+}
+
+// keepRepairing records repairs at a node, as the MES of a repair bench does.
+func (n *node) keepRepairing() {
+	for ctx := n.plant.ctx; pause(ctx, 30*time.Millisecond); {
+		r := n.plant.ledger.nextRepair(time.Now())
+		if r == nil {
+			continue
+		}
+		body := fmt.Sprintf(`{"serial": %q, "by": "bench", "id": "after-%d"}`, r.part.serial, r.runs)
+		switch n.call(http.MethodPost, "/v1/repairs", body, 5*time.Second).status {
+		case http.StatusOK:
+			n.plant.ledger.repairRecorded(r)
+		case http.StatusNotFound: // its frames wait in a journal
+		default:
+			pause(ctx, time.Second)
 		}
 	}
 }

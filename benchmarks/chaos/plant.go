@@ -107,6 +107,7 @@ func (p *plant) start() {
 		n.awaitReady()
 		go n.keepAsking(30*time.Millisecond, p.ledger.suspect)
 		go n.keepAsking(15*time.Millisecond, p.ledger.due)
+		go n.keepRepairing()
 	}
 	go p.follow()
 	p.startLine()

@@ -10,7 +10,7 @@ const (
 	yesWithin   = 10 * time.Second // the bar for a good part that is measured after a fault
 	maxNotes    = 8
 	clockFormat = "15:04:05.000"
-	rowFormat   = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v  %v"
+	rowFormat   = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v  %v"
 )
 
 // Row is the result of a scenario. benchmarks/README.md explains the columns.
@@ -20,7 +20,7 @@ type Row struct {
 
 	Frames, Lost, LostWithDisk, Twice int
 	Questions, FalseYes, Missed       int
-	Fallbacks, Remeasured             int
+	Fallbacks, Remeasured, Repairs    int
 	Timed                             int // good parts whose yes was timed
 	SlowestYes, SlowestOther          time.Duration
 
@@ -58,7 +58,7 @@ func (r Row) Failure() string {
 // Header is the line above the rows.
 func Header() string {
 	return fmt.Sprintf(rowFormat, "scenario", "frames", "lost", "with disk", "twice", "questions", "false yes",
-		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "result")
+		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "repairs", "result")
 }
 
 // String is a line of the table, followed by the notes of a failure.
@@ -68,9 +68,9 @@ func (r Row) String() string {
 		result = strings.Join(append([]string{"FAILED: " + failure}, r.Notes...), "\n    ")
 	}
 	if r.Control || r.Error != "" { // there was no audit
-		return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, "-", "-", "-", r.Questions, r.FalseYes, "-", "-", "-", "-", "-", result)
+		return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, "-", "-", "-", r.Questions, r.FalseYes, "-", "-", "-", "-", "-", "-", result)
 	}
 	seconds := func(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
 	return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, r.Lost, r.LostWithDisk, r.Twice, r.Questions, r.FalseYes,
-		seconds(r.SlowestYes), seconds(r.SlowestOther), r.Missed, r.Fallbacks, r.Remeasured, result)
+		seconds(r.SlowestYes), seconds(r.SlowestOther), r.Missed, r.Fallbacks, r.Remeasured, r.Repairs, result)
 }

@@ -25,22 +25,26 @@ import (
 
 // smtBoard is one board of the Hermes demo.
 type smtBoard struct {
+	serial   string
 	story    string
+	unsound  bool // it looks good, and has a defect on record
 	flaws    synthetic.Flaws
 	upstream hermes.Quality
 	// before and after are what happens while the board waits, before and after its image is taken.
 	before, after func(*smtLine, context.Context) error
 }
 
-func (b smtBoard) bad() bool { return b.flaws.Defects > 0 || b.upstream == hermes.Failed }
+func (b smtBoard) bad() bool { return b.flaws.Defects > 0 || b.unsound || b.upstream == hermes.Failed }
 
 var smtBoards = []smtBoard{
-	{story: "is good"},
-	{story: "has defects", flaws: synthetic.Flaws{Defects: 3}},
-	{story: "is good, but dusty", flaws: synthetic.Flaws{Marks: 3}, after: (*smtLine).falseCall},
-	{story: "has defects, and upstream calls it good", flaws: synthetic.Flaws{Defects: 3}, upstream: hermes.Good, before: (*smtLine).killBeforeImage},
-	{story: "is good", after: (*smtLine).killAfterOffer},
-	{story: "looks good, but failed upstream", upstream: hermes.Failed},
+	{serial: "SN-1", story: "is good"},
+	{serial: "SN-2", story: "has defects", flaws: synthetic.Flaws{Defects: 3}},
+	{serial: "SN-3", story: "is good, but dusty", flaws: synthetic.Flaws{Marks: 3}, after: (*smtLine).falseCall},
+	{serial: "SN-4", story: "has defects, and upstream calls it good", flaws: synthetic.Flaws{Defects: 3}, upstream: hermes.Good, before: (*smtLine).killBeforeImage},
+	{serial: "SN-5", story: "is good", after: (*smtLine).killAfterOffer},
+	{serial: "SN-6", story: "looks good, but failed upstream", upstream: hermes.Failed},
+	{serial: "SN-2", story: "is fed in again and looks good, but nobody has repaired it", unsound: true},
+	{serial: "SN-2", story: "comes back from the repair bench", before: (*smtLine).recordRepair},
 }
 
 // smtLine is a hop between a simulated oven and a simulated unloader with two magazines.
@@ -57,7 +61,7 @@ type smtLine struct {
 	serial   string        // of the current board
 }
 
-// demoHermes runs six boards through a hop.
+// demoHermes runs six boards through a hop, and one of them twice more.
 func (a *app) demoHermes(ctx context.Context, d demoRun) (err error) {
 	l := &smtLine{app: a, stay: d.stay, armed: make(chan struct{}, 1)}
 	if err := l.startNode(ctx, d.dir); err != nil {
@@ -122,7 +126,8 @@ func (l *smtLine) say(format string, args ...any) { fmt.Fprintf(l.Out, "  "+form
 func (l *smtLine) runBoards(ctx context.Context) error {
 	magazines := map[hermes.Quality][]string{}
 	for i, b := range smtBoards {
-		l.serial = fmt.Sprintf("SN-%d", i+1)
+		l.serial = b.serial
+		earlier := len(l.unloader.Offers())
 		fmt.Fprintf(l.Out, "\n%s %s.\n", l.serial, b.story)
 		var offer sim.Offer
 		g, ctx := errgroup.WithContext(ctx)
@@ -136,8 +141,9 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 			magazine = "good"
 		}
 		l.say("It leaves with FailedBoard=%d, into the %s magazine.", offer.Quality(), magazine)
+		magazines[hermes.Failed] = slices.DeleteFunc(magazines[hermes.Failed], func(s string) bool { return s == l.serial })
 		magazines[offer.Quality()] = append(magazines[offer.Quality()], offer.Serial())
-		cleared := slices.ContainsFunc(l.unloader.Offers(), func(o sim.Offer) bool { return o.Serial() == l.serial && o.Quality() != hermes.Failed })
+		cleared := slices.ContainsFunc(l.unloader.Offers()[earlier:], func(o sim.Offer) bool { return o.Serial() == l.serial && o.Quality() != hermes.Failed })
 		if b.bad() && cleared || !b.bad() && offer.Quality() != hermes.Good {
 			return &cli.CheckError{Reason: fmt.Sprintf("%s %s, and was offered otherwise", l.serial, b.story)}
 		}
@@ -297,6 +303,20 @@ func (l *smtLine) dismissDefects(ctx context.Context) error {
 		}
 	}
 	l.say("A simulated operator marks its defects as false calls.")
+	return nil
+}
+
+func (l *smtLine) recordRepair(ctx context.Context) error {
+	l.say("Its repair is recorded: assay parts repair %s --code RESOLDER", l.serial)
+	return l.repair(ctx, l.conn, l.serial)
+}
+
+// repair records what 'assay parts repair' does.
+func (a *app) repair(ctx context.Context, conn *grpc.ClientConn, serial string) error {
+	request := &assayv1.RecordRepairRequest{Serial: serial, By: "simulated technician", Code: "RESOLDER"}
+	if _, err := assayv1.NewPartServiceClient(conn).RecordRepair(ctx, request); err != nil {
+		return a.Explain("record a repair", err)
+	}
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -25,6 +26,7 @@ import (
 const (
 	hermesStation = "aoi"
 	plcStation    = "final"
+	mesRepaired   = "SN-4" // the board that returns to plcStation
 )
 
 // mesBoard is a board of the MES demo.
@@ -59,6 +61,7 @@ type mesLine struct {
 	conn     *grpc.ClientConn
 	conveyor *linesim.Conveyor
 	plc      *linesim.PLC
+	retests  atomic.Int32 // of mesRepaired so far
 }
 
 // demoMES runs boards through a Hermes station and a PLC station, and checks what each system learns of them.
@@ -77,7 +80,8 @@ func (a *app) demoMES(ctx context.Context, d demoRun) error {
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		l.addMQTT, l.addCFX, l.addFiles, l.writeRecipe, l.start, l.runBoards, l.checkInterlock, startReceiver, l.checkInboxes,
+		l.addMQTT, l.addCFX, l.addFiles, l.writeRecipe, l.start,
+		l.runBoards, l.repairBoard, l.checkInterlock, startReceiver, l.checkInboxes,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -176,7 +180,8 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 	l.onClose(func() { _ = cli.CloseStream(ctx, s, time.Second) })
 	return func(ctx context.Context, serial string) error {
 		sides := []int{0, 2}
-		if slices.ContainsFunc(mesBoards, func(b mesBoard) bool { return b.serial == serial && b.failsAt == station }) {
+		retests := int(l.retests.Load())
+		if retests == 0 && slices.ContainsFunc(mesBoards, func(b mesBoard) bool { return b.serial == serial && b.failsAt == station }) {
 			sides[1] = 1
 		}
 		for i, view := range []string{"top", "bottom"} {
@@ -184,7 +189,7 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 			if err != nil {
 				return err
 			}
-			data, err := board.JPEG(95)
+			data, err := board.JPEG(95 + retests) // the same bytes again would be no new measurement
 			if err != nil {
 				return err
 			}
@@ -236,6 +241,37 @@ func (l *mesLine) runBoard(ctx context.Context, b mesBoard) (cells [3]string, er
 	}
 	cells[2] = fmt.Sprintf("0x%04x", bits)
 	return cells, l.plc.AwaitAlarms(ctx, bits)
+}
+
+// repairBoard shows a failed board to the PLC's station twice more: before its repair is recorded, and after it.
+func (l *mesLine) repairBoard(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*frameTimeout)
+	defer cancel()
+	fmt.Fprintf(l.Out, "\n%s returns to station %s, and its images are good now:\n", mesRepaired, plcStation)
+	for _, step := range []struct {
+		story    string
+		repaired bool
+		slot     string
+	}{
+		{"before its repair is recorded", false, "NG"},
+		{"after the MES has recorded it", true, "OK"},
+	} {
+		if step.repaired {
+			if err := l.repair(ctx, l.conn, mesRepaired); err != nil {
+				return err
+			}
+		}
+		l.retests.Add(1)
+		outcome, err := l.plc.Inspect(ctx, mesRepaired)
+		if err != nil {
+			return fmt.Errorf("board %s: %w", mesRepaired, err)
+		}
+		if outcome.Good != step.repaired {
+			return fmt.Errorf("the slot of %s is not %s %s", mesRepaired, step.slot, step.story)
+		}
+		fmt.Fprintf(l.Out, "  %s: %s\n", step.story, step.slot)
+	}
+	return nil
 }
 
 func (l *mesLine) checkInterlock(ctx context.Context) error {

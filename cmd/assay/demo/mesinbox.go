@@ -16,21 +16,33 @@ type inbox struct {
 	name string
 	poll func(context.Context) error // fetches messages; nil: they are pushed
 
-	mu     sync.Mutex
-	passed map[string]bool // by STATION/SERIAL
-	alarms []string        // ID and state, without repeated deliveries
+	mu       sync.Mutex
+	passed   map[string]bool // by STATION/SERIAL
+	runs     map[string]int  // the same: the run that passed is from
+	repaired string          // the serial of a repair
+	alarms   []string        // ID and state, without repeated deliveries
 }
 
 func (l *mesLine) newInbox(name string) *inbox {
-	in := &inbox{name: name, passed: map[string]bool{}}
+	in := &inbox{name: name, passed: map[string]bool{}, runs: map[string]int{}}
 	l.inboxes = append(l.inboxes, in)
 	return in
 }
 
-func (in *inbox) addPart(station, serial string, passed bool) {
+// addPart keeps the last message about the newest run. A protocol without run numbers gives 0.
+func (in *inbox) addPart(station, serial string, run int, passed bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.passed[station+"/"+serial] = passed
+	if part := station + "/" + serial; run >= in.runs[part] {
+		in.runs[part] = run
+		in.passed[part] = passed
+	}
+}
+
+func (in *inbox) addRepair(serial string) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.repaired = serial
 }
 
 func (in *inbox) addAlarm(id, state string) {
@@ -50,8 +62,9 @@ func (in *inbox) await(ctx context.Context, want *inbox) error {
 		}
 		in.mu.Lock()
 		passed, alarms := maps.Clone(in.passed), slices.Clone(in.alarms)
+		repaired := in.repaired
 		in.mu.Unlock()
-		if maps.Equal(passed, want.passed) && slices.Equal(alarms, want.alarms) {
+		if maps.Equal(passed, want.passed) && slices.Equal(alarms, want.alarms) && repaired == want.repaired {
 			return nil
 		}
 		if err == nil {
@@ -62,7 +75,8 @@ func (in *inbox) await(ctx context.Context, want *inbox) error {
 				err = ctx.Err()
 			}
 		}
-		return fmt.Errorf("%s has received %v and %q, not %v and %q: %w", in.name, passed, alarms, want.passed, want.alarms, err)
+		return fmt.Errorf("%s has received %v, %q and the repair of %q, not %v, %q and that of %q: %w",
+			in.name, passed, alarms, repaired, want.passed, want.alarms, want.repaired, err)
 	}
 }
 
@@ -79,12 +93,14 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 		return fmt.Errorf("the node has recorded %d alarm events, not 2: %v", len(events), events)
 	}
 	fmt.Fprintf(l.Out, "\nThe alarm was %s:\n  %s\n", events[0].GetKind(), events[0].GetMessage())
-	want, failed := &inbox{passed: map[string]bool{}}, 0
+	want := &inbox{passed: map[string]bool{}, runs: map[string]int{}, repaired: mesRepaired}
 	want.addAlarm(events[0].GetId(), "raised")
 	want.addAlarm(events[0].GetId(), "cleared")
+	failed := 0
 	for _, b := range mesBoards {
 		for _, station := range []string{hermesStation, plcStation} {
-			if want.addPart(station, b.serial, b.failsAt != station); b.failsAt == station {
+			passed := b.failsAt != station || b.serial == mesRepaired
+			if want.addPart(station, b.serial, 0, passed); !passed {
 				failed++
 				break
 			}
@@ -95,7 +111,7 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 		if err := in.await(ctx, want); err != nil {
 			return err
 		}
-		fmt.Fprintf(l.Out, "  %-20s%d passed, %d failed, alarm raised and cleared\n", in.name, len(want.passed)-failed, failed)
+		fmt.Fprintf(l.Out, "  %-20s%d passed, %d failed, 1 repair, alarm raised and cleared\n", in.name, len(want.passed)-failed, failed)
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -44,7 +45,10 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 		var receiver sync.WaitGroup
 		receiver.Go(func() {
 			stop(l.Receive(ctx, lis, [][]byte{secret}, func(_ string, p *assayv1.Part) error {
-				in.addPart(p.GetStation(), p.GetSerial(), p.GetVerdict() == assayv1.Verdict_VERDICT_PASS)
+				in.addPart(p.GetStation(), p.GetSerial(), int(p.GetRun()), p.GetVerdict() == assayv1.Verdict_VERDICT_PASS)
+				if len(p.GetRepairs()) > 0 {
+					in.addRepair(p.GetSerial())
+				}
 				return nil
 			}, func(a *assayv1.Alarm) error {
 				in.addAlarm(a.GetId(), a.GetState())
@@ -68,12 +72,19 @@ func (l *mesLine) addMQTT(ctx context.Context) error {
 	l.set("delivery.mqtt=[{name: broker, url: %q, alarms: true}]", broker.URL())
 	in := l.newInbox("MQTT (mosquitto)")
 	stop, err := mosquitto.Subscribe(ctx, broker.URL(), "assay/demo/+/+", func(topic string, payload []byte) {
-		var m struct{ ID, State, Station, Serial, Verdict string }
+		var m struct {
+			ID, State, Station, Serial, Verdict string
+			Run                                 int
+			Repairs                             []any
+		}
 		_ = json.Unmarshal(payload, &m) // an empty entry fails the comparison
 		if strings.HasSuffix(topic, "/alarm") {
 			in.addAlarm(m.ID, m.State)
 		} else {
-			in.addPart(m.Station, m.Serial, m.Verdict == "VERDICT_PASS")
+			in.addPart(m.Station, m.Serial, m.Run, m.Verdict == "VERDICT_PASS")
+		}
+		if len(m.Repairs) > 0 {
+			in.addRepair(m.Serial)
 		}
 	})
 	if err == nil {
@@ -133,6 +144,7 @@ func (in *inbox) addCFX(data []byte) error {
 		MessageName, Source string
 		MessageBody         struct {
 			InspectedUnits    []struct{ UnitIdentifier, OverallResult string }
+			RepairedUnits     []struct{ UnitIdentifier string }
 			Fault             struct{ FaultOccurrenceID string }
 			FaultOccurrenceID string
 		}
@@ -145,7 +157,10 @@ func (in *inbox) addCFX(data []byte) error {
 		in.addAlarm(m.MessageBody.FaultOccurrenceID, "cleared")
 	}
 	for _, u := range m.MessageBody.InspectedUnits {
-		in.addPart(strings.TrimPrefix(m.Source, "Assay.demo."), u.UnitIdentifier, u.OverallResult == "Passed")
+		in.addPart(strings.TrimPrefix(m.Source, "Assay.demo."), u.UnitIdentifier, 0, u.OverallResult == "Passed")
+	}
+	for _, u := range m.MessageBody.RepairedUnits {
+		in.addRepair(u.UnitIdentifier)
 	}
 	return err
 }
@@ -157,7 +172,11 @@ func (l *mesLine) addFiles(context.Context) error {
 	in.poll = func(context.Context) error {
 		return errors.Join(
 			readRows(folder, "LOT-7*.csv", func(cell func(string) string) {
-				in.addPart(cell("station"), cell("serial"), cell("verdict") == "PASS")
+				run, _ := strconv.Atoi(cell("run"))
+				in.addPart(cell("station"), cell("serial"), run, cell("verdict") == "PASS")
+				if cell("repaired_by") != "" {
+					in.addRepair(cell("serial"))
+				}
 			}),
 			readRows(folder, "alarms/*.csv", func(cell func(string) string) { in.addAlarm(cell("id"), cell("state")) }))
 	}
