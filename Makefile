@@ -73,6 +73,10 @@ test-learn: setup ## Two nodes learn with learn: auto, share the version, and pa
 	@scripts/setup.sh postgres
 	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -timeout=60m -v -run Cluster ./learn
 
+.PHONY: test-callers
+test-callers: setup ## Call each route at its maximum beside a line with a budget of 1 s; needs an idle machine
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./node
+
 .PHONY: test-brokers
 test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ (from conda-forge); 2 minutes
 	@scripts/setup.sh brokers
