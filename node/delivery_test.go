@@ -113,7 +113,7 @@ func TestWhatTheCameraAnnouncedAndDroppedIsRecorded(t *testing.T) {
 	}
 	want := map[uint64]string{
 		1: "FAIL DEADLINE, 1 announced", 2: "FAIL DEADLINE, 1 announced",
-		3: "UNDETERMINED SOURCE_GAP, 0 announced", 4: "UNDETERMINED SOURCE_GAP, 0 announced", 5: "UNDETERMINED SOURCE_GAP, 0 announced",
+		5: "UNDETERMINED SOURCE_GAP, 0 announced", // for frames 3 to 5
 	}
 	for seq, w := range want {
 		if got[seq] != w {
@@ -123,6 +123,11 @@ func TestWhatTheCameraAnnouncedAndDroppedIsRecorded(t *testing.T) {
 	if len(rs) != len(want) {
 		t.Errorf("got %d results, want %d", len(rs), len(want))
 	}
+	late := h.raw(c.key.Camera, session)
+	if a := late.deliver(h.board(h.good(), inspection.FormatPNG), 3, 1); a.Effect.Reason != inspection.ReasonSourceGap {
+		t.Errorf("a good frame of the gap came after all, and was answered %+v; want SOURCE_GAP", a.Effect)
+	}
+	late.close()
 }
 
 func TestAnUnknownRecipeIsUndeterminedAndRecorded(t *testing.T) {

@@ -74,8 +74,8 @@ func TestMetricsMatchTheResults(t *testing.T) {
 	if got := status.GetFrames(); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("status counts %v, want %v", got, want)
 	}
-	if n := status.GetStorage().GetResults(); n != 5 { // 3 frames and a gap of 2
-		t.Errorf("status counts %d results, want 5", n)
+	if n := status.GetStorage().GetResults(); n != 4 { // 3 frames and one gap
+		t.Errorf("status counts %d results, want 4", n)
 	}
 	for _, library := range []string{"onnxruntime", "opencv", "libjpeg-turbo"} {
 		if status.GetLibraries()[library] == "" {

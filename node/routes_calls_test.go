@@ -38,6 +38,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
 	"/assay.v1.CertificateService/ReplaceCA",
 	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Replay",
+	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
 	"/assay.v1.JobService/SetJob", "PUT /v1/job",
 	"/assay.v1.ModelService/ActivateModel", "POST /v1/models/{name}/activate",
 	"/assay.v1.ModelService/RollbackModel", "POST /v1/models/{name}/rollback",

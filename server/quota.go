@@ -47,6 +47,7 @@ type quota struct {
 	key       quotaKey
 	bytes     byteCounter                 // of the requests of its open calls
 	receiving chan struct{}               // semaphore, see maxReceiving
+	writing   chan struct{}               // semaphore, see AwaitWrite
 	claims    *cached[[]inspection.Claim] // for its event streams
 
 	streams int // open calls; guarded by quotas.mu
@@ -61,11 +62,9 @@ type quotas struct {
 	all map[quotaKey]*quota
 }
 
-type quotaContextKey struct{}
-
 // quotaOf returns the quota of a call, or nil if it has none.
 func quotaOf(ctx context.Context) *quota {
-	q, _ := ctx.Value(quotaContextKey{}).(*quota)
+	q, _ := inspection.ThrottleOf(ctx).(*quota)
 	return q
 }
 
@@ -102,7 +101,7 @@ func (s *Server) openCall(ctx context.Context, call string) (_ context.Context, 
 			delete(s.quotas.all, key)
 		}
 	}
-	return inspection.WithWatchPace(context.WithValue(ctx, quotaContextKey{}, q), q.awaitRead), end, nil
+	return inspection.WithThrottle(ctx, q), end, nil
 }
 
 // newQuota is called under quotas.mu.
@@ -110,6 +109,7 @@ func (s *Server) newQuota(key quotaKey) *quota {
 	q := &quota{
 		key:       key,
 		receiving: make(chan struct{}, maxReceiving),
+		writing:   make(chan struct{}, 1),
 		claims:    newCached[[]inspection.Claim](min(watchEvery, s.cfg.PollInterval)),
 	}
 	if s.quotas.all == nil {
@@ -145,8 +145,18 @@ func (q *quota) reserveRead() time.Duration {
 	return max(q.nextRead.Sub(now)-watchBurst, 0)
 }
 
-// awaitRead returns when a watch may read again, or ctx has ended.
-func (q *quota) awaitRead(ctx context.Context) {
+// AwaitWrite implements inspection.Throttle. A credential has one place in the writer's queue, so credentials take turns.
+func (q *quota) AwaitWrite(ctx context.Context) (done func(), _ error) {
+	select {
+	case q.writing <- struct{}{}:
+		return func() { <-q.writing }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// AwaitRead implements inspection.Throttle.
+func (q *quota) AwaitRead(ctx context.Context) {
 	if wait := q.reserveRead(); wait > 0 {
 		select {
 		case <-time.After(wait):

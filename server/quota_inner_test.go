@@ -65,7 +65,8 @@ func TestWatchesOfOneCredentialShareOnePace(t *testing.T) {
 				ctx, cancel := context.WithTimeout(callOf(t, s, name), 10*time.Second)
 				all.Go(func() {
 					defer cancel()
-					for inspection.AwaitWatchPace(ctx); ctx.Err() == nil; inspection.AwaitWatchPace(ctx) {
+					throttle := inspection.ThrottleOf(ctx)
+					for throttle.AwaitRead(ctx); ctx.Err() == nil; throttle.AwaitRead(ctx) {
 						reads.Add(1)
 						<-time.After(10 * time.Millisecond)
 					}
@@ -79,6 +80,25 @@ func TestWatchesOfOneCredentialShareOnePace(t *testing.T) {
 		}
 		if got := readsIn10s("mes", 1); got < 1000 {
 			t.Errorf("a single watch read %d times in 10 s, want it never to wait", got)
+		}
+	})
+}
+
+func TestCredentialHasOnePlaceAtTheWriter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Server{cfg: Default(), rights: rules.rights()}
+		await := func(name string) (func(), error) {
+			ctx, cancel := context.WithTimeout(callOf(t, s, name), time.Minute)
+			defer cancel()
+			return inspection.ThrottleOf(ctx).AwaitWrite(ctx)
+		}
+		done, _ := await("greedy")
+		_, second := await("greedy")
+		_, other := await("other")
+		done()
+		if _, next := await("greedy"); second == nil || other != nil || next != nil {
+			t.Errorf("got %v for a second write, %v for another credential, %v after the first; want only the second to wait",
+				second, other, next)
 		}
 	})
 }

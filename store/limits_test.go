@@ -63,12 +63,24 @@ func TestSerialIsNotBoundToEndlessPart(t *testing.T) {
 	}
 }
 
-// A commit wakes every watch, so the server must be able to slow them down.
-func TestWatchesAwaitTheirPace(t *testing.T) {
+type countingThrottle struct{ reads, writes, ended atomic.Int64 }
+
+func (c *countingThrottle) AwaitRead(context.Context) { c.reads.Add(1) }
+
+func (c *countingThrottle) AwaitWrite(context.Context) (func(), error) {
+	c.writes.Add(1)
+	return func() { c.ended.Add(1) }, nil
+}
+
+func TestWatchesAndWritesObeyTheirThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openOn(t, postgres.Config{})
-		var paced atomic.Int64
-		ctx, cancel := context.WithCancel(inspection.WithWatchPace(t.Context(), func(context.Context) { paced.Add(1) }))
+		throttle := &countingThrottle{}
+		ctx, cancel := context.WithCancel(inspection.WithThrottle(t.Context(), throttle))
+		succeed(t, s.ReleaseClaim(ctx, inspection.Claim{}))
+		if writes, ended := throttle.writes.Load(), throttle.ended.Load(); writes != 1 || ended != 1 {
+			t.Errorf("a write took %d turns and ended %d, want 1 and 1", writes, ended)
+		}
 		var all sync.WaitGroup
 		all.Go(func() { _ = s.Watch(ctx, "", inspection.Query{Line: "other"}, nil) })
 		all.Go(func() {
@@ -79,7 +91,7 @@ func TestWatchesAwaitTheirPace(t *testing.T) {
 		synctest.Wait()
 		cancel()
 		all.Wait()
-		if got := paced.Load(); got != 2 {
+		if got := throttle.reads.Load(); got != 2 {
 			t.Errorf("%d of 2 watches awaited their pace", got)
 		}
 	})
