@@ -150,6 +150,9 @@ func lastingRefusal(err error) bool {
 func (s *Stream) serve(l *link) (next *link, useful bool) {
 	s.begin(l)
 	l.work.Go(func() { s.write(l) })
+	if s.cfg.Fault != nil {
+		l.work.Go(func() { s.reportState(l) })
+	}
 	l.ended = make(chan error, 1)
 	l.work.Go(func() { l.ended <- s.read(l) })
 

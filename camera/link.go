@@ -40,6 +40,7 @@ type link struct {
 	quiet    int                  // looks since the node said anything
 	retiring bool                 // takes no more frames
 	useful   bool                 // has brought an answer
+	state    *assayv1.CameraState // to be sent; nil: none
 }
 
 // errNoWelcome says that a node took the connection and kept silent.
@@ -58,7 +59,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	welcomed := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
 	err = l.greet(s.began, &assayv1.Hello{
 		Line: s.cfg.Line, Station: s.cfg.Station, Camera: s.cfg.Camera, Session: s.key.Session,
-		Recipe: s.cfg.Recipe, Client: s.cfg.Client,
+		Recipe: s.cfg.Recipe, Client: s.cfg.Client, State: s.cameraState(), View: s.cfg.View, Simulated: s.cfg.Simulated,
 	})
 	if !welcomed() && err == nil {
 		err = context.Cause(ctx)
@@ -139,6 +140,10 @@ func (s *Stream) next(l *link) (msg *assayv1.InspectRequest, image *inspection.B
 	for {
 		if s.closed && s.drained() {
 			return nil, nil, false
+		}
+		if state := l.state; state != nil {
+			l.state = nil
+			return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_State{State: state}}, nil, true
 		}
 		if !l.retiring {
 			if n := s.notes.next(); n != nil {

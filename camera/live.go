@@ -39,6 +39,17 @@ type LiveStats struct {
 // Lost is the number of frames that yielded no image.
 func (s LiveStats) Lost() uint64 { return s.Incomplete + s.Missing + s.Overflowed }
 
+// Fault says why the camera cannot take images, for StreamConfig.Fault. It is empty while the camera streams.
+func (s LiveStats) Fault() string {
+	switch {
+	case s.State == Streaming:
+		return ""
+	case s.Detail == "":
+		return string(s.State)
+	}
+	return string(s.State) + ": " + s.Detail
+}
+
 // Plus returns s with the counts of n added.
 func (s LiveStats) Plus(n LiveStats) LiveStats {
 	s.Whole += n.Whole

@@ -84,7 +84,7 @@ type kept struct {
 
 // NewStream validates cfg and begins to connect. Close ends it. A nil log discards.
 func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
-	for _, name := range [...]*string{&cfg.Line, &cfg.Station, &cfg.Camera, &cfg.Recipe} {
+	for _, name := range [...]*string{&cfg.Line, &cfg.Station, &cfg.Camera, &cfg.Recipe, &cfg.View} {
 		*name = inspection.CleanName(*name)
 	}
 	if err := cfg.Validate(); err != nil {

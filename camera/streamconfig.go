@@ -25,6 +25,14 @@ type StreamConfig struct {
 	// Client is the program's name and version, for the node's log.
 	Client string
 
+	// Fault, if set, returns why the camera cannot take images now, or "". The node's ready flag for the station follows
+	// it. It is called four times a second, from any goroutine, and must not block.
+	Fault func() string
+	// View is set if all frames show this view. It labels no frame: it lets the node notice a view that has no camera.
+	View string
+	// Simulated is set if all frames are simulated. The camera then affects no ready flag and no job order.
+	Simulated bool
+
 	// MaxFrames and MaxBytes bound the frames, and their image bytes, that are kept until a node has recorded them.
 	MaxFrames int
 	MaxBytes  int64
@@ -95,6 +103,7 @@ func (c StreamConfig) Validate() error {
 		errs = append(errs, inspection.ValidName(n.name, n.value))
 	}
 	errs = append(errs, inspection.ValidName("Recipe", c.Recipe), inspection.ValidName("Client", c.Client))
+	errs = append(errs, inspection.ValidName("View", c.View))
 	if c.Session != "" {
 		_, err := ulid.ParseStrict(c.Session)
 		require(err == nil, "Session %q is no ULID: leave it empty", c.Session)

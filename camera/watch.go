@@ -30,9 +30,14 @@ type WatchConfig struct {
 	Dir string
 	// Recursive takes the images of sub-folders too, but for hidden ones, processed/ and failed/.
 	Recursive bool
-	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change: an image waits for its row for
-	// GiveUp at most, and goes to failed/ then. Empty: no table.
+	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change, and the last row of a name
+	// counts. An image waits for its row for GiveUp at most, and goes to failed/ then. A row with a serial or a run id
+	// serves one image, also across restarts. Empty: no table.
 	CSV string
+	// RowTimeout is how long such a row waits for its image; then it is void. 0 means 30 s.
+	RowTimeout time.Duration
+	// RowOrder says whether such a row is written before or after its image. Empty: as for the first image of a name.
+	RowOrder RowOrder
 	// Poll is the time between two looks at Dir. An image is taken one to two of them after it is whole. 0 means 200
 	// ms.
 	Poll time.Duration
@@ -74,14 +79,17 @@ type Watch struct {
 	cfg      WatchConfig
 	log      *slog.Logger
 	lastLook time.Time
-	blind    bool // the last look failed
+	lastSeen time.Time // the last look that did not fail
+	blind    bool      // the last look failed
 	closed   bool
 
-	listErr atomic.Pointer[error] // of the last poll
+	listErr      atomic.Pointer[error]     // of the last poll
+	readingSince atomic.Pointer[time.Time] // nil while Next does not wait for the folder
 
 	files map[string]*watched // by name: what the last look saw; only Next touches it
 	ready []string            // names to take, in order; only Next touches it
-	table table               // only Next touches it
+	lost  []string            // images that were overwritten while they waited for a row; only Next touches it
+	table *table              // only Next touches it
 
 	mu      sync.Mutex
 	flights map[uint64]*flight // shots that are not settled
@@ -96,6 +104,10 @@ type watched struct {
 	info  fs.FileInfo
 	since time.Time // by our clock: when it was first seen as info says
 	state watchState
+	// by our clock: when it became as info says, see arrival
+	arrived time.Time
+	// it is a whole image, and has no row yet
+	awaitsRow bool
 	// reads that found another file than the listing
 	mismatches int
 	// looks since it was last at rest that found another file under the name, or one that did not only grow
@@ -151,10 +163,8 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 	if err := w.makeFolders(); err != nil {
 		return nil, err
 	}
-	if cfg.CSV != "" {
-		if err := w.table.read(cfg.CSV); err != nil {
-			return nil, err
-		}
+	if w.table, err = openTable(cfg, log); err != nil {
+		return nil, err
 	}
 	return w, nil
 }
@@ -186,24 +196,36 @@ func (w *Watch) Next(ctx context.Context) (Shot, error) {
 	if w.closed {
 		return Shot{}, fmt.Errorf("watch %s: %w", w.cfg.Dir, inspection.ErrClosed)
 	}
+	defer w.readingSince.Store(nil)
 	for {
 		if err := ctx.Err(); err != nil {
 			return Shot{}, err
 		}
+		if len(w.lost) > 0 {
+			return w.nextLost()
+		}
 		for len(w.ready) > 0 {
 			name := w.ready[0]
 			w.ready = w.ready[1:]
-			if shot, taken, err := w.take(name, time.Now()); taken || err != nil {
+			if shot, taken, err := w.take(name, w.beginReading()); taken || err != nil {
 				return shot, err
 			}
 		}
+		w.readingSince.Store(nil)
 		if !w.lastLook.IsZero() {
 			if err := waitUntil(ctx, w.lastLook.Add(w.cfg.Poll)); err != nil {
 				return Shot{}, err
 			}
 		}
-		w.look(time.Now())
+		w.look(w.beginReading())
 	}
+}
+
+// beginReading starts the time after which the folder counts as hung, and returns the present.
+func (w *Watch) beginReading() time.Time {
+	now := time.Now()
+	w.readingSince.Store(&now)
+	return now
 }
 
 // look compares the folder with the look before and lists what may be taken. A folder that cannot be read (a network
@@ -223,13 +245,11 @@ func (w *Watch) look(now time.Time) {
 		w.log.Warn("the watched folder can be read again", "dir", w.cfg.Dir)
 		w.blind = false
 	}
-	if w.cfg.CSV != "" {
-		w.table.refresh(w.cfg.CSV, w.log)
-	}
+	w.table.refresh(now)
 	files := make(map[string]*watched, len(seen))
 	w.ready = nil
 	for _, s := range seen {
-		f := w.files[s.name].next(s.info, now)
+		f := w.follow(s, now)
 		files[s.name] = f
 		if s.foreign != "" {
 			continue
@@ -240,6 +260,7 @@ func (w *Watch) look(now time.Time) {
 		}
 	}
 	w.files = files
+	w.lastSeen = now
 	w.forget()
 	w.nameForeign(seen, now)
 	slices.SortFunc(w.ready, func(a, b string) int {
@@ -248,6 +269,28 @@ func (w *Watch) look(now time.Time) {
 		}
 		return naturalCompare(a, b)
 	})
+}
+
+// follow returns what a look knows of a file that it sees.
+func (w *Watch) follow(s sighting, now time.Time) *watched {
+	before := w.files[s.name]
+	f := before.next(s.info, now)
+	if f != before {
+		f.arrived = arrival(s.info.ModTime(), w.lastSeen, now)
+		if before != nil && before.awaitsRow {
+			w.lost = append(w.lost, s.name)
+		}
+	}
+	return f
+}
+
+// nextLost reports an image that was overwritten as a gap.
+func (w *Watch) nextLost() (Shot, error) {
+	name := w.lost[0]
+	w.lost = w.lost[1:]
+	err := fmt.Errorf("%w: the image was overwritten before the table of frames had a row for it: "+
+		"write a new row for each image", inspection.ErrInvalid)
+	return Shot{Name: name}, &BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), err}
 }
 
 // forget forgets the recorded images that somebody else took away.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path"
 	"path/filepath"
@@ -104,40 +103,5 @@ func (w *Watch) nameForeign(seen []sighting, now time.Time) {
 	}
 	for reason, names := range why {
 		w.log.Warn("left alone in the watched folder: "+reason, "files", len(names), "names", strings.Join(names[:min(len(names), 5)], ", "))
-	}
-}
-
-// table is a table of frames that may change while it is used.
-type table struct {
-	info    fs.FileInfo // of the file that was read last, good or bad
-	rows    map[string]FrameRow
-	serials bool // it has a column serial
-}
-
-func (t *table) read(file string) error {
-	data, info, err := readPicture(file, DefaultMaxBytes)
-	t.info = info
-	if err != nil {
-		return fmt.Errorf("table of frames %s: %w", file, err)
-	}
-	rows, columns, err := ReadFramesCSV(strings.NewReader(string(data)))
-	if err != nil {
-		return fmt.Errorf("table of frames %s: %w", file, err)
-	}
-	t.rows, t.serials = map[string]FrameRow{}, slices.Contains(columns, "serial")
-	for _, r := range rows {
-		t.rows[path.Clean(filepath.ToSlash(r.File))] = r
-	}
-	return nil
-}
-
-// refresh reads the table again where it has changed. One with a fault changes nothing until it is mended.
-func (t *table) refresh(file string, log *slog.Logger) {
-	info, err := os.Stat(file)
-	if err == nil && t.info != nil && sameFile(t.info, info) || err != nil && t.info == nil {
-		return
-	}
-	if err := t.read(file); err != nil {
-		log.Warn("the table of frames cannot be read: the rows of before hold until it can", "error", err)
 	}
 }

@@ -11,12 +11,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Err returns why the folder could not be read at the last poll, or nil. It may be called from any goroutine.
-func (w *Watch) Err() error {
-	if err := w.listErr.Load(); err != nil && *err != nil {
-		return fmt.Errorf("folder %s cannot be read: %w", w.cfg.Dir, *err)
+// hangsAfter is how long a folder may take to answer before it counts as away. A network share that is cut off blocks
+// its reader, and gives no error.
+const hangsAfter = 3 * time.Second
+
+// LiveStats has the state Away while the folder cannot be read, and no counts. It may be called from any goroutine.
+func (w *Watch) LiveStats() LiveStats {
+	if since := w.readingSince.Load(); since != nil && time.Since(*since) > hangsAfter {
+		return LiveStats{State: Away, Detail: fmt.Sprintf("folder %s does not answer: check the share", w.cfg.Dir)}
 	}
-	return nil
+	if err := w.listErr.Load(); err != nil && *err != nil {
+		return LiveStats{State: Away, Detail: fmt.Sprintf("folder %s cannot be read: %v", w.cfg.Dir, *err)}
+	}
+	return LiveStats{State: Streaming}
 }
 
 // Peek reads the newest image of the folder, those in processed/ and failed/ included, and moves nothing. The shot has
@@ -33,7 +40,7 @@ func (w *Watch) Peek() (Shot, error) {
 	if name == "" {
 		return Shot{}, fmt.Errorf("image in %s: %w", w.cfg.Dir, inspection.ErrNotFound)
 	}
-	row := w.table.rows[name]
+	row := w.table.rows[name].FrameRow
 	shot := Shot{Name: name, Frame: row.Frame}
 	data, _, err := readPicture(file, w.cfg.MaxBytes)
 	if err == nil {

@@ -19,48 +19,64 @@ import (
 func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err error) {
 	f := w.files[name]
 	late := now.Sub(f.since) >= w.cfg.GiveUp
-	shot = Shot{Name: name}
-	row, listed := w.table.rows[name]
-	unlisted := w.cfg.CSV != "" && !listed
-	if unlisted && !late {
+	if f.awaitsRow && !late && !w.table.mayServe(name, f) {
+		return Shot{}, false, nil // it need not be read again
+	}
+	f.awaitsRow = false
+	data, info, readErr := w.read(name, f)
+	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) || readErr == nil && w.again(name, f, data) {
 		return Shot{}, false, nil
 	}
-	shot.Frame = row.Frame
+	row, rowErr := w.table.rowFor(name, f, data)
+	shot = Shot{Name: name, Frame: row.Frame}
 	var serialErr error
 	if !w.cfg.NoSerial && !w.table.serials {
 		shot.Frame.Serial, serialErr = serialFromName(name)
 	}
-	if unlisted {
-		return shot, false, w.giveUp(name, f, fmt.Errorf("%w: it has no row in the table of frames: add one and put the image back", inspection.ErrInvalid))
+	if rowErr != nil {
+		return shot, false, w.awaitRow(name, f, data, rowErr, late)
 	}
-	data, info, err := w.read(name, f)
+	image, err := w.decode(f, data, readErr, row, now)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errChanged):
-		return Shot{}, false, nil
-	case errors.Is(err, inspection.ErrImageTooLarge):
-		return shot, false, w.giveUp(name, f, err)
-	}
-	var image inspection.Image
-	if err == nil { // else perhaps its writer holds it
-		if w.again(name, f, data) {
-			return Shot{}, false, nil
+	case err != nil:
+		if err = w.unreadable(name, f, err, late); err != nil {
+			_ = w.table.use(name, f, data) // the gap has the row's serial; a failure to save that is logged
 		}
-		if image, err = w.image(data, row); err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
-			image, err = inspection.Image{}, errZeros
-		}
-	}
-	if err != nil {
-		return shot, false, w.unreadable(name, f, err, late)
-	}
-	if serialErr != nil {
+		return shot, false, err
+	case serialErr != nil:
 		return shot, false, w.giveUp(name, f, serialErr)
 	}
-	if shot.Frame.CapturedAt.IsZero() {
-		shot.Frame.CapturedAt = info.ModTime()
+	if err := w.table.use(name, f, data); err != nil {
+		return shot, false, w.awaitRow(name, f, data, err, late)
 	}
+	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
 	shot.Frame.Image, shot.Frame.Age = image, time.Since(f.since)
 	shot.mark = w.out(name, f, data)
 	return shot, true, nil
+}
+
+// decode returns the image of a file that was read with readErr, if it is whole.
+func (w *Watch) decode(f *watched, data []byte, readErr error, row FrameRow, now time.Time) (inspection.Image, error) {
+	switch {
+	case errors.Is(readErr, inspection.ErrImageTooLarge):
+		return inspection.Image{}, &finalError{readErr}
+	case readErr != nil: // perhaps its writer holds it
+		return inspection.Image{}, readErr
+	}
+	image, err := w.image(data, row)
+	if err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
+		return inspection.Image{}, errZeros
+	}
+	return image, err
+}
+
+// awaitRow leaves an image without a usable row for the next look, or gives it up.
+func (w *Watch) awaitRow(name string, f *watched, data []byte, why error, late bool) error {
+	if late {
+		return w.giveUp(name, f, why)
+	}
+	f.awaitsRow = len(data) > 0 && formats.Incomplete(data) == "" && !endsInZeros(data)
+	return nil
 }
 
 // unreadable gives up a file that holds no image, or leaves it for the next look while its writer may still finish.

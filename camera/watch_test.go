@@ -71,6 +71,10 @@ func (b *watchBench) step() (shots []Shot, bad []error) {
 			shots = append(shots, shot)
 		}
 	}
+	for len(b.lost) > 0 {
+		_, err := b.nextLost()
+		bad = append(bad, err)
+	}
 	return shots, bad
 }
 
@@ -269,10 +273,10 @@ func TestWatchFollowsItsTable(t *testing.T) {
 	write("a.jpg,S-1,top\nb.jpg,\"S\n") // half of a row
 	b.want()
 	write("a.jpg,S-1,top\nb.jpg,S-2,side\n")
+	b.want() // a row counts from its second look on
 	if f := b.want("b.jpg")[0].Frame; f.Serial != "S-2" {
 		t.Errorf("serial %q, want S-2", f.Serial)
 	}
-	b.want()
 	_, bad := b.step()
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about c.jpg", bad)

@@ -25,8 +25,13 @@ type Capture struct {
 	Doubt    time.Duration // uncertainty: it may be older by this much
 	Host     string        // the sender's network address, without port
 	Conflict Conflict
-	Order    Instant // Since of the job order that gave the frame its recipe; 0: none did
+	// Order is Since of the job order that the frame's recipe was checked against, or BeforeOrders. 0: no order applies
+	// to the frame.
+	Order Instant
 }
+
+// BeforeOrders is the Capture.Order of a frame whose node knew no job order for it.
+const BeforeOrders Instant = 1
 
 // Conflict says whether another camera claimed the same line, station and view when a frame came.
 type Conflict uint8
@@ -59,4 +64,13 @@ type CameraConn struct {
 	Since  time.Time // by the node's monotonic clock
 	Views  []string  // of which it sent frames that were not simulated, sorted
 	Closed bool
+	CameraReport
+}
+
+// CameraReport is what a camera's client says of itself. The zero value says nothing.
+type CameraReport struct {
+	Recipe    string `json:"recipe,omitempty"`    // of its frames; empty: that of the job order, or each frame's own
+	View      string `json:"view,omitempty"`      // of all its frames; empty: any
+	Fault     string `json:"fault,omitempty"`     // why it cannot take images now
+	Simulated bool   `json:"simulated,omitempty"` // its frames count for no part
 }

@@ -29,7 +29,7 @@ type Job struct {
 	Class      Class
 	Received   time.Time // monotonic: when the last byte arrived
 	Deadline   time.Time // monotonic: when the verdict must be out; zero means never
-	OrderDoubt string    // why the job order is ambiguous; if set, the frame is not judged
+	OrderDoubt string    // why its recipe may contradict the job order; if set, the frame is not judged
 	Repeated   bool      // the camera froze before this node started, see frozen.Baseline
 	ArmDoubt   string    // why the frame may show another part than the armed one; if set, it is not judged
 }

@@ -84,7 +84,7 @@ const (
 	ReasonModelOutput   Reason = "MODEL_OUTPUT"    // missing, misshapen or non-finite output
 	ReasonUnknownClass  Reason = "UNKNOWN_CLASS"   // the model named a class for which the recipe has no rule
 	ReasonUnknownRecipe Reason = "UNKNOWN_RECIPE"  // the frame names a recipe that this node does not have
-	// the image may have been taken under a job order with another recipe
+	// the image was, or may have been, taken under a job order with another recipe
 	ReasonChangeover    Reason = "CHANGEOVER"
 	ReasonArming        Reason = "ARMING"          // at an armed station, the image cannot be matched to one request
 	ReasonModelNotReady Reason = "MODEL_NOT_READY" // the recipe's model is not loaded

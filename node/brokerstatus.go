@@ -3,14 +3,13 @@ package node
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/delivery"
 	"github.com/assay-vision/assay/inspection"
 )
 
-// brokerReadiness lists the stations that have a job order, or a camera at this node, for the retained MQTT status.
+// brokerReadiness lists the stations that this node knows, for the retained MQTT status.
 func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the status must go out while the database is away
 	defer cancel()
@@ -18,35 +17,19 @@ func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 	if n.recording().DiskFailing {
 		reasons = append(reasons, "the data disk accepts no writes")
 	}
-	connected := map[station]time.Time{} // since when; zero: no camera
-	n.jobs.mu.RLock()
-	for at := range n.jobs.history {
-		connected[at] = time.Time{}
-	}
-	n.jobs.mu.RUnlock()
-	for _, c := range n.cameras.Connections() {
-		if at := (station{c.Key.Line, c.Key.Station}); !c.Closed && connected[at].IsZero() {
-			connected[at] = c.Since
-		}
-	}
 	r := delivery.Readiness{Ready: len(reasons) == 0}
-	for at, since := range connected {
-		s := n.stationWork(ctx, at, since)
-		switch _, _, err := n.catalog.Resolve(s.Recipe); {
-		case !r.Ready:
-			s.Reason = reasons[0]
-		case s.Recipe != "" && err != nil:
-			s.Reason = err.Error()
-		case since.IsZero():
-			s.Reason = "no camera is connected to this node"
-		default:
-			s.Ready = true
+	for _, at := range n.knownStations() {
+		cameras := n.cameras.OfStation(at.line, at.name)
+		var connected time.Time
+		if len(cameras.Local) > 0 {
+			connected = cameras.Local[0].Since
 		}
+		s := n.stationWork(ctx, at, connected)
+		status := n.stationStatus(at, cameras)
+		s.Ready = status.Ready()
+		s.Reason = status.Reason
 		r.Stations = append(r.Stations, s)
 	}
-	slices.SortFunc(r.Stations, func(a, b delivery.Station) int {
-		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Station, b.Station))
-	})
 	return r
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -40,5 +41,5 @@ func (n *Node) cameraWarnings(ctx context.Context) []string {
 	if err != nil && !errors.Is(err, inspection.ErrNotReady) { // the journal warns of that
 		serials = []string{err.Error()}
 	}
-	return append(n.cameras.Warnings(), serials...)
+	return slices.Concat(n.cameras.Warnings(), n.keptRecipeWarnings(), serials)
 }

@@ -60,10 +60,10 @@ func (j *jobOrders) current() (orders []inspection.JobOrder) {
 }
 
 // OrderAt implements server.JobOrders.
-func (j *jobOrders) OrderAt(line, name string, c inspection.Capture) (inspection.JobOrder, string) {
+func (j *jobOrders) OrderAt(line, name string, c inspection.Capture, stated string) (inspection.JobOrder, string) {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	return inspection.OrderAt(j.history[station{line, name}], j.store.CaptureTime(c))
+	return inspection.OrderAt(j.history[station{line, name}], j.store.CaptureTime(c), stated)
 }
 
 // Changed implements server.JobOrders.

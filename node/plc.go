@@ -169,12 +169,3 @@ func (n *Node) openPLC(context.Context) (err error) {
 	n.onClose(func(context.Context) error { return n.plc.Close() })
 	return nil
 }
-
-// readyForPart reports whether a good part that is requested now can pass.
-func (n *Node) readyForPart(line, station string) bool {
-	recipe := n.jobs.Order(line, station).Recipe
-	return n.recording() == inspection.RecordingStatus{} && n.cameras.Connected(line, station) &&
-		slices.ContainsFunc(n.catalog.Recipes(), func(r inspection.RecipeStatus) bool {
-			return r.Ready && (recipe == "" || r.Recipe.Name == recipe)
-		})
-}

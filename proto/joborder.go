@@ -14,6 +14,6 @@ func FromJobOrders(orders []inspection.JobOrder) []*assayv1.JobOrder {
 func FromJobOrder(o inspection.JobOrder) *assayv1.JobOrder {
 	return &assayv1.JobOrder{
 		Line: o.Line, Station: o.Station, Lot: o.Lot, WorkOrder: o.WorkOrder, Product: o.Product, Recipe: o.Recipe, Expected: fromInt(o.Expected),
-		Count: fromInt(o.Count), Time: FromTime(o.At), By: o.By, Peer: o.Peer,
+		Count: fromInt(o.Count), Time: FromTime(o.At), By: o.By, Peer: o.Peer, RecipeKept: o.RecipeKept,
 	}
 }

@@ -161,5 +161,5 @@ func (c *cursor) frame(rest []byte, image *span) ([]byte, error) {
 
 // isRequestMember reports whether num is a member of InspectRequest's oneof beside the frame.
 func isRequestMember(num protowire.Number) bool {
-	return num >= 1 && num <= 4 && num != requestFrameField
+	return num >= 1 && num <= 5 && num != requestFrameField
 }

@@ -168,8 +168,8 @@ func TestUpstreamKnowsItsFields(t *testing.T) {
 		t.Errorf("Frame.image has number %d, the codec looks for 15", got)
 	}
 	members := request.Oneofs().ByName("message").Fields()
-	if members.Len() != 4 || members.Len() != request.Fields().Len() {
-		t.Errorf("InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 4", request.Fields().Len(), members.Len())
+	if members.Len() != 5 || members.Len() != request.Fields().Len() {
+		t.Errorf("InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 5", request.Fields().Len(), members.Len())
 	}
 }
 

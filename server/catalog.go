@@ -122,7 +122,8 @@ func (g *nodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 			Directory: st.Storage.Directory, FreeBytes: st.Storage.Free, UsedBytes: st.Storage.Used, ImageBudgetBytes: st.Storage.ImageBudget,
 			ImageBytes: st.Storage.ImageBytes, Images: st.Storage.Images, Results: st.Storage.Results, DaysLeft: st.Storage.DaysLeft, Full: st.Storage.Full,
 		},
-		Waiting: s.waiting.list(access.Caller(ctx)),
+		Waiting:  s.waiting.list(access.Caller(ctx)),
+		Stations: s.readyFlags(ctx),
 	}, nil
 }
 

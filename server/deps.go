@@ -124,7 +124,7 @@ type JobOrders interface {
 	Order(line, station string) inspection.JobOrder
 	// OrderAt returns the order in effect when an image was taken, see inspection.OrderAt. It is called for every
 	// frame.
-	OrderAt(line, station string, c inspection.Capture) (order inspection.JobOrder, doubt string)
+	OrderAt(line, station string, c inspection.Capture, stated string) (order inspection.JobOrder, doubt string)
 	// Changed returns a channel that is closed at the next change of any order. Call it before Order.
 	Changed() <-chan struct{}
 	// SetOrder records a job order and applies it.
@@ -215,6 +215,7 @@ type Deps struct {
 	Stations     *arming.Stations  // nil: no station is armed
 	Desk         Desk
 	Recording    func() inspection.RecordingStatus // must not wait; nil: the node always records
+	ReadyFlags   func() []inspection.StationStatus // of the stations in use; must not wait; nil: there are none
 	Catalog      Catalog
 	Versions     Versions
 	Products     Products   // nil: the node does not teach
@@ -266,6 +267,9 @@ func (d *Deps) complete() error {
 	d.Results, d.Images, d.Parts = all, scopedImages{d.Images, all}, scopedParts{d.Parts}
 	if d.Recording == nil {
 		d.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{} }
+	}
+	if d.ReadyFlags == nil {
+		d.ReadyFlags = func() []inspection.StationStatus { return nil }
 	}
 	if d.Log == nil {
 		d.Log = slog.New(slog.DiscardHandler)

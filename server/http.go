@@ -106,6 +106,8 @@ type readyzBody struct {
 	Warnings []string `json:"warnings"`
 
 	Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
+	// Stations do not affect Ready: a load balancer must not drop a node for one camera.
+	Stations []*assayv1.StationStatus `json:"stoppedStations,omitempty"`
 }
 
 func (s *Server) readyz(ctx context.Context) readyzBody {
@@ -119,7 +121,13 @@ func (s *Server) readyz(ctx context.Context) readyzBody {
 }
 
 func (s *Server) readyzOf(ctx context.Context, st inspection.NodeStatus) readyzBody {
-	return readyzBody{st.Ready, orEmpty(st.Reasons), orEmpty(st.Warnings), s.waiting.list(access.Caller(ctx))}
+	return readyzBody{
+		Ready:    st.Ready,
+		Reasons:  orEmpty(st.Reasons),
+		Warnings: orEmpty(st.Warnings),
+		Waiting:  s.waiting.list(access.Caller(ctx)),
+		Stations: s.stoppedStations(ctx),
+	}
 }
 
 func orEmpty(list []string) []string {

@@ -69,6 +69,7 @@ func (st *stream) receive() error {
 			return receiveError(err)
 		}
 		received := time.Now()
+		st.camera.Heard()
 		var err error
 		switch m := up.Msg.GetMessage().(type) {
 		case *assayv1.InspectRequest_Frame:
@@ -77,10 +78,13 @@ func (st *stream) receive() error {
 			err = st.announced(m.Announced)
 		case *assayv1.InspectRequest_Dropped:
 			err = st.dropped(m.Dropped)
+		case *assayv1.InspectRequest_State:
+			st.camera.SetFault(sanitizeText(m.State.GetFault()))
+			continue // it holds no bytes, and an idle camera must be heard while others use up the budget
 		case *assayv1.InspectRequest_Hello:
 			err = status.Error(codes.InvalidArgument, "hello was sent a second time: open a new stream for another camera or session")
 		default:
-			err = status.Error(codes.InvalidArgument, "an InspectRequest holds no message that this node knows: send frame, announced or dropped")
+			err = status.Error(codes.InvalidArgument, "an InspectRequest holds no message that this node knows: send frame, announced, dropped or state")
 		}
 		if err != nil {
 			return err
@@ -116,7 +120,14 @@ func (st *stream) hello() error {
 	st.key.CleanNames()
 	first := st.key
 	first.Seq = 1
-	err := cmp.Or(first.Validate(), inspection.ValidName("recipe", st.recipe), inspection.ValidName("client", h.GetClient()))
+	report := inspection.CameraReport{
+		Recipe:    st.recipe,
+		View:      inspection.CleanName(h.GetView()),
+		Fault:     sanitizeText(h.GetState().GetFault()),
+		Simulated: h.GetSimulated(),
+	}
+	err := cmp.Or(first.Validate(), inspection.ValidName("recipe", st.recipe), inspection.ValidName("view", report.View),
+		inspection.ValidName("client", h.GetClient()))
 	if err != nil {
 		return status.Error(codes.InvalidArgument, "hello: "+err.Error())
 	}
@@ -127,6 +138,7 @@ func (st *stream) hello() error {
 	st.srv.log.Info("camera stream opened", "line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "client", h.Client)
 	host, _, _ := net.SplitHostPort(peerOf(st.ctx)) // a Unix socket has none
 	st.camera = st.srv.deps.Cameras.Connect(st.key, host, proto.ToSendTime(h.GetSent()))
+	st.camera.Declare(report, h.GetState() != nil)
 	if session, host := st.camera.Duplicate(); session != "" {
 		st.srv.log.Warn("two clients are connected under one camera's name: give each camera its own, and stop a client that was left behind",
 			"line", h.Line, "station", h.Station, "camera", h.Camera, "session", h.Session, "peer", peerOf(st.ctx),
@@ -173,9 +185,11 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	f := &job.Frame
 	f.CleanNames()
 	f.Capture = st.camera.Capture(f, proto.ToSendTime(h.GetSent()), received)
-	order, doubt := st.srv.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture)
-	if f.Recipe = cmp.Or(f.Recipe, st.recipe); f.Recipe == "" {
-		job.OrderDoubt, f.Capture.Order = doubt, order.Since
+	f.Recipe = cmp.Or(f.Recipe, st.recipe)
+	order, doubt := st.srv.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
+	if !f.Simulated || f.Recipe == "" { // a trial may use any recipe
+		job.OrderDoubt = doubt
+		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
 	}
 	order.Fill(f)
 	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {

@@ -75,6 +75,9 @@ func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from stri
 			return nil, fmt.Errorf("job order of %s/%s: recipe %q: %w", o.Line, o.Station, o.Recipe, err)
 		}
 	}
+	if err := s.checkCameras(o); err != nil {
+		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
+	}
 	o, err = s.deps.JobOrders.SetOrder(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
@@ -82,6 +85,18 @@ func (s *Server) setJob(ctx context.Context, r *assayv1.SetJobRequest, from stri
 	s.log.InfoContext(ctx, "a station has a new job order", "line", o.Line, "station", o.Station, "lot", o.Lot, "work_order", o.WorkOrder, "product", o.Product,
 		"recipe", o.Recipe, "by", o.By, "peer", o.Peer)
 	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
+}
+
+// checkCameras refuses an order under which all frames of a connected camera would be UNDETERMINED.
+func (s *Server) checkCameras(o inspection.JobOrder) error {
+	for _, c := range s.deps.Cameras.OfStation(o.Line, o.Station).All() {
+		if o.Contradicts(c.Recipe) {
+			return fmt.Errorf("%w: camera %s names recipe %q, and would not change to %q: "+
+				"remove the recipe from the camera's settings, so that it follows the job order",
+				inspection.ErrRefused, c.Key.Camera, c.Recipe, o.Recipe)
+		}
+	}
+	return nil
 }
 
 // routeJobs adds the REST endpoints of JobService. Line and station are parameters, because a name may hold any

@@ -151,6 +151,6 @@ func TestFramesFollowTheJobOrder(t *testing.T) {
 	other.answer()
 }
 
-func (o *orders) OrderAt(line, station string, _ inspection.Capture) (inspection.JobOrder, string) {
+func (o *orders) OrderAt(line, station string, _ inspection.Capture, _ string) (inspection.JobOrder, string) {
 	return o.Order(line, station), ""
 }

@@ -51,6 +51,7 @@ type Server struct {
 	quotas     quotas
 	nodeStatus *cached[inspection.NodeStatus] // it reads the database and all metrics
 	waiting    waitingBoards
+	flags      flagsCache
 	viewer     *viewer
 
 	streams  atomic.Int64 // camera streams that said Hello

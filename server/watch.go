@@ -38,6 +38,7 @@ type resultStream struct {
 	open, held       int
 	claims           []inspection.Claim
 	statusAt, beatAt time.Time
+	flags            uint64 // the version of the stations' ready flags in the last heartbeat
 }
 
 // handleWatch streams until the client leaves, its credential ends, or the node shuts down.
@@ -136,7 +137,8 @@ func (e *resultStream) awaitChange(ctx context.Context, changed <-chan struct{})
 
 // sendDue sends the periodic events and flushes. The first heartbeat gives a new client a cursor to resume from.
 func (e *resultStream) sendDue(ctx context.Context) error {
-	if time.Since(e.beatAt) >= heartbeatEvery {
+	if flags := e.srv.readyFlagsVersion(); flags != e.flags || time.Since(e.beatAt) >= heartbeatEvery {
+		e.flags = flags
 		e.beatAt = time.Now()
 		data, err := json.Marshal(e.srv.readyzOf(ctx, e.srv.sharedStatus(ctx)))
 		if err == nil {

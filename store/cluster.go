@@ -83,7 +83,8 @@ func (p *clusterState) registers(journal string, conns []inspection.CameraConn) 
 	own := slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool { return r.journal != journal })
 	return len(own) == len(conns) && !slices.ContainsFunc(own, func(r registration) bool {
 		return r.moved != 0 || !slices.ContainsFunc(conns, func(c inspection.CameraConn) bool {
-			return c.ID == r.conn.ID && c.Key == r.conn.Key && slices.Equal(c.Views, r.conn.Views)
+			return c.ID == r.conn.ID && c.Key == r.conn.Key && slices.Equal(c.Views, r.conn.Views) &&
+				c.CameraReport == r.conn.CameraReport
 		})
 	})
 }

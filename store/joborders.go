@@ -13,14 +13,24 @@ import (
 // OrderLead is how long after it was given a job order takes effect in a shared database. All nodes read it meanwhile.
 const OrderLead = 500 * time.Millisecond
 
-const jobOrderColumns = "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since"
+// productLookback is how many job orders back the product of a kept recipe is looked for.
+const productLookback = 1000
 
-// AddJobOrder records a station's next job order, and returns it with its Count, At and Since.
-func (s *Store) AddJobOrder(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
+const jobOrderColumns = "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since, recipe_kept"
+
+// AddJobOrder records a station's next job order, and returns it with its Count, At, Since and the recipe that it
+// keeps. For ErrRefused, see inspection.JobOrder.KeepRecipe.
+func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o inspection.JobOrder, _ error) {
+	var refused error
 	err := s.w.transact(ctx, func(t *tx) error {
-		last, err := readJobOrders(t.ctx, t, ordersOfStation, o.Line, o.Station, 1)
+		last, err := readJobOrders(t.ctx, t, ordersOfStation, given.Line, given.Station, productLookback)
 		if err != nil {
 			return err
+		}
+		// In the transaction, because another node may have recorded the previous order a moment ago.
+		o = given
+		if refused = o.KeepRecipe(last); refused != nil {
+			return nil
 		}
 		o.Count, o.At, o.Since = 1, s.cfg.Now().UTC().Truncate(time.Microsecond), s.Now()
 		if t.w.shared {
@@ -37,7 +47,7 @@ func (s *Store) AddJobOrder(ctx context.Context, o inspection.JobOrder) (inspect
 	if err != nil {
 		return o, fmt.Errorf("store: record a job order: %w", err)
 	}
-	return o, nil
+	return o, refused
 }
 
 // RecordJobOrders keeps job orders as they are, all or none, each once. It is for imports.
@@ -49,7 +59,8 @@ func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrd
 func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 	for _, o := range orders {
 		if _, err := t.exec(insertInto("job_orders", jobOrderColumns)+" ON CONFLICT DO NOTHING",
-			o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected, int64(o.Since)); err != nil {
+			o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected, int64(o.Since),
+			o.RecipeKept); err != nil {
 			return err
 		}
 	}
@@ -96,12 +107,13 @@ func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (order
 
 func readJobOrders(ctx context.Context, q querier, terms string, args ...any) ([]inspection.JobOrder, error) {
 	return readAll(ctx, q, func(rows *sql.Rows) (o inspection.JobOrder, err error) {
-		err = rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since)
+		err = rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since,
+			&o.RecipeKept)
 		return o, err
 	}, "SELECT "+jobOrderColumns+" FROM job_orders o "+terms, args...)
 }
 
-// laterOrders selects the job orders of a station that follow the one which a frame got its recipe from.
+// laterOrders selects the job orders of a station that follow the one which a frame was checked against.
 type laterOrders struct {
 	line, station string
 	after         inspection.Instant
@@ -130,7 +142,7 @@ func (t *tx) checkOrders(items []item) (err error) {
 			}
 		}
 		i := slices.IndexFunc(later[key], func(o inspection.JobOrder) bool {
-			return o.Since <= it.At.Latest && o.Recipe != "" && o.Recipe != f.Recipe
+			return o.Since <= it.At.Latest && o.Contradicts(f.Recipe)
 		})
 		if i < 0 {
 			continue

@@ -220,12 +220,16 @@ func TestJournalOfANodeThatMissedAChangeover(t *testing.T) {
 	b.link.Cut(true)
 	measure("BEFORE")
 	order(a, "other")
+	first := entryAt("B", "FIRST", good) // as if the node knew no order at all
+	first.Frame.Capture.Order = inspection.BeforeOrders
+	b.commit(first)
 	if _, err := b.store.AddJobOrder(t.Context(), known); !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("an order at a node that is cut off: got %v, want ErrNotReady", err)
 	}
 	measure("AFTER")
 	b.link.Cut(false)
 	a.answers("B", "AFTER", "UNDETERMINED")
+	a.answers("B", "FIRST", "UNDETERMINED")
 	a.answers("B", "BEFORE", yes)
 }
 

@@ -37,9 +37,10 @@ type registration struct {
 func readRegistrations(ctx context.Context, q querier, terms string, args ...any) ([]registration, error) {
 	return readAll(ctx, q, func(rows *sql.Rows) (r registration, err error) {
 		c, k := &r.conn, &r.conn.Key
-		err = rows.Scan(&r.journal, &c.ID, &k.Line, &k.Station, &k.Camera, &k.Session, &c.Host, jsonColumn{&c.Views}, &r.since, &r.moved)
+		err = rows.Scan(&r.journal, &c.ID, &k.Line, &k.Station, &k.Camera, &k.Session, &c.Host, jsonColumn{&c.Views}, &r.since, &r.moved,
+			jsonColumn{&c.CameraReport})
 		return r, err
-	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved FROM registrations "+terms, args...)
+	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved, report FROM registrations "+terms, args...)
 }
 
 func (j *Journal) heartbeatLoop(ctx context.Context) {
@@ -165,8 +166,12 @@ func (j *Journal) queueRegistrations(p pipeline, conns []inspection.CameraConn) 
 	errs := []error{p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"), p.queue("DELETE FROM registrations WHERE journal = ?1", j.file.id)}
 	for _, c := range conns {
 		views, err := json.Marshal(c.Views)
-		errs = append(errs, err, p.queue(insertInto("registrations", "journal, conn, line, station, camera, session, host, views, since"),
-			j.file.id, int64(c.ID), c.Key.Line, c.Key.Station, c.Key.Camera, c.Key.Session, c.Host, string(views), int64(j.connectedAt(c))))
+		errs = append(errs, err)
+		report, err := json.Marshal(c.CameraReport)
+		errs = append(errs, err, p.queue(
+			insertInto("registrations", "journal, conn, line, station, camera, session, host, views, since, report"),
+			j.file.id, int64(c.ID), c.Key.Line, c.Key.Station, c.Key.Camera, c.Key.Session, c.Host, string(views),
+			int64(j.connectedAt(c)), string(report)))
 	}
 	return errors.Join(errs...)
 }

@@ -153,6 +153,7 @@ func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
 		return err
 	}
 	cfg.ReadyWait = c.Wait / 2
+	cfg.Simulated = true
 	s, err := camera.NewStream(cfg, c.log) //nolint:contextcheck // a stream lives until it is closed
 	if err != nil {
 		return err

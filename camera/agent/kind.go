@@ -24,10 +24,11 @@ type sampler interface {
 
 // traits are what is known of a source before it is open.
 type traits struct {
-	address string // for display: without secrets
-	claim   claim
-	live    bool // its frames cannot be read a second time
-	replay  bool // its frames do not show the parts that are on the line now
+	address  string // for display: without secrets
+	claim    claim
+	live     bool // its frames cannot be read a second time
+	replay   bool // its frames do not show the parts that are on the line now
+	ownViews bool // its frames may name other views than the camera's
 }
 
 // input is an open source. All but Source is optional.

@@ -100,6 +100,11 @@ func (r *runner) connect(client Client) (*camera.Stream, error) {
 		return nil, err
 	}
 	cfg.OnVerdict = r.verdict
+	cfg.Fault = r.fault
+	cfg.Simulated = r.simulated
+	if !r.traits.ownViews {
+		cfg.View = r.cam.View
+	}
 	return camera.NewStream(cfg, r.base)
 }
 

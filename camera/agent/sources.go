@@ -93,7 +93,7 @@ func (g *GenICam) prepare(*Config) error {
 }
 
 func (g *GenICam) traits() traits {
-	return traits{address: g.Device, claim: claim{name: "device " + g.Device}, live: true}
+	return traits{address: g.Device, claim: claim{name: "device " + g.Device}, live: true, ownViews: g.LineScan != nil}
 }
 
 func (g *GenICam) open(c Camera, log *slog.Logger) (*input, error) {
@@ -208,14 +208,16 @@ func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
 
 // Watch is a folder into which another program writes. See camera.WatchConfig.
 type Watch struct {
-	Dir       string        `yaml:"dir"`
-	Recursive bool          `yaml:"recursive"`
-	CSV       string        `yaml:"csv"`
-	NoSerial  bool          `yaml:"no_serial"`
-	Levels    string        `yaml:"levels"`
-	Poll      time.Duration `yaml:"poll"`
-	GiveUp    time.Duration `yaml:"give_up"`
-	MaxBytes  int64         `yaml:"max_bytes"`
+	Dir        string          `yaml:"dir"`
+	Recursive  bool            `yaml:"recursive"`
+	CSV        string          `yaml:"csv"`
+	RowTimeout time.Duration   `yaml:"row_timeout"`
+	RowOrder   camera.RowOrder `yaml:"row_order"`
+	NoSerial   bool            `yaml:"no_serial"`
+	Levels     string          `yaml:"levels"`
+	Poll       time.Duration   `yaml:"poll"`
+	GiveUp     time.Duration   `yaml:"give_up"`
+	MaxBytes   int64           `yaml:"max_bytes"`
 
 	levels formats.Levels
 	claim  claim
@@ -227,8 +229,10 @@ func (w *Watch) prepare(cfg *Config) (err error) {
 	switch {
 	case w.Dir == "":
 		return errors.New("watch has no dir: name the folder into which the camera writes")
-	case w.Poll < 0 || w.GiveUp < 0 || w.MaxBytes < 0:
-		return errors.New("poll, give_up and max_bytes may not be negative")
+	case w.Poll < 0 || w.GiveUp < 0 || w.RowTimeout < 0 || w.MaxBytes < 0:
+		return errors.New("poll, give_up, row_timeout and max_bytes may not be negative")
+	case w.RowOrder.Validate() != nil:
+		return w.RowOrder.Validate()
 	case w.claim.overlaps(claim{realPath(cfg.TeachDir), true}):
 		return errors.New("dir overlaps teach_dir, so training images would be inspected as parts: move teach_dir")
 	case w.Levels != "":
@@ -237,22 +241,17 @@ func (w *Watch) prepare(cfg *Config) (err error) {
 	return err
 }
 
-func (w *Watch) traits() traits { return traits{address: w.Dir, claim: w.claim} }
+func (w *Watch) traits() traits { return traits{address: w.Dir, claim: w.claim, ownViews: w.CSV != ""} }
 
 func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
 	src, err := camera.NewWatch(camera.WatchConfig{
 		Dir: w.Dir, Recursive: w.Recursive, CSV: w.CSV, NoSerial: w.NoSerial, Levels: w.levels,
-		Poll: w.Poll, GiveUp: w.GiveUp, MaxBytes: w.MaxBytes,
+		Poll: w.Poll, GiveUp: w.GiveUp, MaxBytes: w.MaxBytes, RowTimeout: w.RowTimeout, RowOrder: w.RowOrder,
 	}, log)
 	if err != nil {
 		return nil, err
 	}
-	return &input{Source: src, stats: func() camera.LiveStats {
-		if err := src.Err(); err != nil {
-			return camera.LiveStats{State: camera.Away, Detail: err.Error()}
-		}
-		return camera.LiveStats{State: camera.Streaming}
-	}}, nil
+	return &input{Source: src, stats: src.LiveStats}, nil
 }
 
 // sample reads a file and leaves it in place: it belongs to a part.

@@ -154,6 +154,23 @@ func (r *runner) status() CameraStatus {
 	return s
 }
 
+// fault says why the camera cannot take images now, or is empty.
+func (r *runner) fault() string {
+	r.mu.Lock()
+	in := r.input.Load()
+	now := camera.LiveStats{State: r.state, Detail: errorText(r.problem)}
+	r.mu.Unlock()
+	switch {
+	case r.retired.Err() != nil: // its stream stays until a node has its last frames
+		return string(Stopped)
+	case now.State != "":
+		return now.Fault()
+	case in.stats != nil:
+		return in.stats().Fault()
+	}
+	return ""
+}
+
 // verdict notes a verdict as soon as it is known.
 func (r *runner) verdict(_ camera.Shot, o camera.Outcome) {
 	v := Verdict{o.Frame.Key.Seq, time.Now(), o.Frame.Serial, o.Verdict, explain(o), o.Latency.Seconds() * 1000}

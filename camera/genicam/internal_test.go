@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -158,4 +159,17 @@ func FuzzCameraBytes(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestACameraIsAwayBeforeAravisGivesUp(t *testing.T) {
+	s := &Source{queue: camera.NewQueue("top", 1, nil)}
+	s.queue.Up()
+	if fault := s.LiveStats().Fault(); fault != "" {
+		t.Errorf("got %q without an open question", fault)
+	}
+	asked := time.Now().Add(-silentFor - time.Millisecond)
+	s.asked.Store(&asked)
+	if fault := s.LiveStats().Fault(); !strings.Contains(fault, "does not answer") {
+		t.Errorf("got %q, want the camera away", fault)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -112,14 +113,18 @@ func (s *session) recycle(buffer object) {
 }
 
 // watch returns when the camera is lost. To the receiver, a lost camera looks like one that waits for a trigger.
-func (s *session) watch(ctx context.Context) error {
+// asked holds the start of a question that the camera has not answered, or nil.
+func (s *session) watch(ctx context.Context, asked *atomic.Pointer[time.Time]) error {
 	for sleep(ctx, watchEvery) {
+		now := time.Now()
+		asked.Store(&now)
 		if err := s.alive(); err != nil {
 			return err
 		}
 		if err := s.latch(); err != nil {
 			return err
 		}
+		asked.Store(nil)
 	}
 	return nil
 }

@@ -17,6 +17,10 @@ import (
 
 const retryEvery = 250 * time.Millisecond
 
+// silentFor is how long a camera may leave a question unanswered before it counts as away. Aravis gives up after 2.5 s,
+// but after twice that where the question waits behind its own heartbeat.
+const silentFor = 3 * time.Second
+
 // Source is a streaming camera. It receives frames whether or not Next is called, and reconnects by itself.
 type Source struct {
 	cfg      Config
@@ -24,6 +28,7 @@ type Source struct {
 	queue    *camera.Queue
 	triggers chan struct{}
 	latest   atomic.Pointer[description]
+	asked    atomic.Pointer[time.Time] // see session.watch
 	stop     context.CancelFunc
 	done     chan struct{}
 }
@@ -71,7 +76,14 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 func (s *Source) Next(ctx context.Context) (camera.Shot, error) { return s.queue.Next(ctx) }
 
 // LiveStats implements camera.Live. Each outage counts as one missing frame.
-func (s *Source) LiveStats() camera.LiveStats { return s.queue.LiveStats() }
+func (s *Source) LiveStats() camera.LiveStats {
+	stats := s.queue.LiveStats()
+	if asked := s.asked.Load(); stats.State == camera.Streaming && asked != nil && time.Since(*asked) > silentFor {
+		stats.State = camera.Away
+		stats.Detail = away("silent for " + silentFor.String()).Error()
+	}
+	return stats
+}
 
 // Device returns the camera of the latest connection.
 func (s *Source) Device() Device { return s.latest.Load().device }
@@ -120,7 +132,8 @@ func (s *Source) run(ctx context.Context, current *session) {
 // acquire runs a session to its end.
 func (s *Source) acquire(ctx context.Context, r *receiver) {
 	group, ctx := errgroup.WithContext(ctx)
-	for _, task := range []func(context.Context) error{r.receive, r.watch, r.serveTriggers} {
+	watch := func(ctx context.Context) error { return r.watch(ctx, &s.asked) }
+	for _, task := range []func(context.Context) error{r.receive, watch, r.serveTriggers} {
 		group.Go(func() error { return inspection.Guard(func() error { return task(ctx) }) })
 	}
 	err := group.Wait()
@@ -170,5 +183,6 @@ func (s *Source) announce(c *session) {
 			s.log.Warn("camera setup", "note", note)
 		}
 	}
+	s.asked.Store(nil)
 	s.queue.Up()
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/camera"
 	"github.com/assay-vision/assay/cmd/assay/cli"
 	"github.com/assay-vision/assay/cmd/assay/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -144,7 +145,7 @@ func (a *app) eval(ctx context.Context, o evalOptions, path string) error {
 	for _, note := range run.set.Notes {
 		fmt.Fprintln(os.Stderr, "assay:", cli.Plain(note))
 	}
-	s, err := a.OpenStream(ctx, o.camera, nil)
+	s, err := a.OpenStream(ctx, o.camera, func(c *camera.StreamConfig) { c.Simulated = true })
 	if err != nil {
 		return err
 	}

@@ -19,14 +19,15 @@ func (a *app) jobCommand() *cobra.Command {
 		name, help string
 	}{
 		{&next.Lot, "lot", "production batch"}, {&next.WorkOrder, "work-order", "work order"}, {&next.Product, "product", "product"},
-		{&next.Recipe, "recipe", "recipe of frames whose camera names none"},
+		{&next.Recipe, "recipe", "recipe that judges the station's frames (default: the previous one)"},
 	}
 	cmd := &cobra.Command{
 		Use:   "job --line LINE --station STATION",
 		Short: "Show or set a station's job order",
 		Long: "Show a station's job order, or set it with --lot, --work-order, --product, --recipe or --expected.\n" +
 			"From the next frame on, the order supplies the fields that the station's frames leave empty. It\n" +
-			"replaces the whole previous order: omitted flags become empty.\n\n" + exitStatusHelp,
+			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
+			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" + exitStatusHelp,
 		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 --lot LOT-8 --recipe pump",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -92,8 +93,12 @@ func (a *app) printOrders(resp *assayv1.GetJobResponse) error {
 	}
 	return a.Table("SINCE\tLOT\tWORK ORDER\tPRODUCT\tRECIPE\tEXPECTED\tBY", func(w io.Writer) {
 		for _, o := range append([]*assayv1.JobOrder{resp.GetJob()}, resp.GetEarlier()...) {
+			recipe := cli.Dash(o.GetRecipe())
+			if o.GetRecipeKept() {
+				recipe += " (kept)"
+			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.Time(o.GetTime().AsTime()), cli.Dash(o.GetLot()), cli.Dash(o.GetWorkOrder()),
-				cli.Dash(o.GetProduct()), cli.Dash(o.GetRecipe()), o.GetExpected(), cli.Plain(o.GetBy()))
+				cli.Dash(o.GetProduct()), recipe, o.GetExpected(), cli.Plain(o.GetBy()))
 		}
 	})
 }

@@ -74,6 +74,13 @@ func (a *app) describeStatus(s *assayv1.GetStatusResponse) error {
 		}
 		fmt.Fprintf(w, "days left\t%s\n", days)
 	})
+	for _, st := range s.GetStations() {
+		state := "ready"
+		if !st.GetReady() {
+			state = "NOT READY: " + st.GetReason()
+		}
+		fmt.Fprintf(a.Out, "STATION %s/%s: %s\n", st.GetLine(), st.GetStation(), state)
+	}
 	for _, b := range s.GetWaiting() {
 		fmt.Fprintln(a.Out, cli.WaitingLine(b))
 	}

@@ -46,6 +46,8 @@ func (a *app) streamCommand() *cobra.Command {
 			}
 			s, err := a.OpenStream(cmd.Context(), cam, func(c *camera.StreamConfig) {
 				c.Policy, c.MaxFrames, c.MaxBytes = drop, limits.MaxFrames, limits.MaxBytes
+				c.Simulated = simulated
+				src.Declare(c)
 			})
 			if err != nil {
 				return err

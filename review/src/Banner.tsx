@@ -1,5 +1,6 @@
 import { Advice } from './Advice.tsx'
 import { useStation } from './context.ts'
+import { StoppedStations } from './StoppedStations.tsx'
 import { WaitingBoards } from './WaitingBoards.tsx'
 
 /** What is wrong and what to do about it: a node that is away or does not judge, others whose boards are not here, words that it refused. */
@@ -20,5 +21,5 @@ export function Banner({ teaching }: { teaching: boolean }) {
       {t[r.words[0].kind]}: {r.refused} <button className="plain" onClick={() => station.drop(r.id)}>{t.drop}</button></li>)}</ul>
       <button className="plain" onClick={() => station.retry()}>{t.again}</button></div>)
   }
-  return <div className="banner" role="alert">{lines}<WaitingBoards /></div>
+  return <div className="banner" role="alert">{lines}<StoppedStations /><WaitingBoards /></div>
 }

@@ -12,7 +12,14 @@ export class Refused extends Error {
 export const staleStatus = 412
 
 export interface WaitingBoard { line: string; station: string; serial: string; reason: string; detail: string }
-export interface Ready { ready: boolean; reasons: string[]; warnings: string[]; waiting?: WaitingBoard[] }
+export interface StoppedStation { line: string; station: string; cause: string; reason: string }
+export interface Ready {
+  ready: boolean
+  reasons: string[]
+  warnings: string[]
+  waiting?: WaitingBoard[]
+  stoppedStations?: StoppedStation[]
+}
 
 /** The node does not know who asks. */
 export class Stranger extends Error {}

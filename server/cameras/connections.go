@@ -23,7 +23,10 @@ type closedConn struct {
 
 // describe is called under mu.
 func (c *Conn) describe() inspection.CameraConn {
-	return inspection.CameraConn{ID: c.id, Key: c.key, Host: c.sender.host, Since: c.since, Views: slices.Sorted(maps.Keys(c.views))}
+	return inspection.CameraConn{
+		ID: c.id, Key: c.key, Host: c.sender.host, Since: c.since, Views: slices.Sorted(maps.Keys(c.views)),
+		CameraReport: c.currentReport(),
+	}
 }
 
 // Connections returns the open connections and those that closed lately, the oldest first.
@@ -60,16 +63,5 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.remote, r.silent = remote, silent
-}
-
-// Connected reports whether a camera of a station is connected to this node.
-func (r *Registry) Connected(line, station string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for name, c := range r.cameras {
-		if name.Line == line && name.Station == station && len(c.conns) > 0 {
-			return true
-		}
-	}
-	return false
+	r.others = conns
 }

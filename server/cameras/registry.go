@@ -1,5 +1,6 @@
-// Package cameras tracks the cameras that send to a node: how their clocks run, and which of them claim the same view.
-// From that it works out when and by whom each image was taken. It sees no image and no verdict.
+// Package cameras tracks the cameras that send to a node: how their clocks run, what they report of themselves, and
+// which of them claim the same view. From that it works out when and by whom each image was taken. It sees no image
+// and no verdict.
 package cameras
 
 import (
@@ -35,6 +36,7 @@ type Registry struct {
 	closed  []closedConn
 	remote  map[viewKey][]*Conn
 	silent  map[inspection.CameraName][]*Conn // at other nodes, and without a view so far
+	others  []inspection.CameraConn           // all that are at other nodes
 }
 
 type camera struct {
@@ -42,6 +44,7 @@ type camera struct {
 	saved *time.Duration // the persisted offset
 	late  time.Duration  // the doubt of its last image
 	conns []*Conn
+	left  time.Time // when its last connection that reported a state was closed
 }
 
 type viewKey struct{ line, station, view string }
@@ -77,6 +80,8 @@ type Conn struct {
 	views     map[string]*view
 	transit   transit
 	simulates bool
+	report    inspection.CameraReport
+	heard     time.Time // its last message; zero: it does not report its state
 }
 
 // Connect registers a connection until its Close. sent is of the camera's first message, and may be nil.
@@ -124,6 +129,9 @@ func (c *Conn) Close() {
 	defer c.registry.mu.Unlock()
 	if r := c.registry; len(c.views) > 0 {
 		r.closed = append(r.closed[max(0, len(r.closed)+1-maxClosed):], closedConn{c.describe(), time.Now()})
+	}
+	if !c.heard.IsZero() && !c.report.Simulated {
+		c.camera.left = time.Now()
 	}
 	this := func(other *Conn) bool { return other == c }
 	c.camera.conns = slices.DeleteFunc(c.camera.conns, this)

@@ -146,7 +146,7 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 		each := cam
 		each.Camera = fmt.Sprintf("%s-%d", cam.Camera, i+1)
 		group.Go(func() error {
-			s, err := a.OpenStream(ctx, each, nil)
+			s, err := a.OpenStream(ctx, each, func(c *camera.StreamConfig) { c.Simulated = true })
 			if err != nil {
 				return err
 			}

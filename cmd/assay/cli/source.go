@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,8 @@ type SourceFlags struct {
 	Rate         float64
 	Loop         int
 	CSV          string
+	rowTimeout   time.Duration
+	rowOrder     string
 	recursive    bool
 	noSerial     bool
 	levels       string
@@ -32,6 +35,8 @@ type SourceFlags struct {
 
 	Camera camera.Live    // that was opened last; nil for other sources
 	Folder *camera.Folder // that was opened last; nil where the images come from elsewhere
+
+	watch atomic.Pointer[camera.Watch] // that was opened last
 }
 
 // RegisterSourceFlags adds all source flags to cmd.
@@ -45,6 +50,10 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 	f.Float64Var(&src.Rate, "rate", 0, "frames per second (0: as fast as the node answers)")
 	f.IntVar(&src.Loop, "loop", 1, "times to send the images (0: for ever)")
 	f.StringVar(&src.CSV, "csv", "", "CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)")
+	f.DurationVar(&src.rowTimeout, "row-timeout", camera.DefaultRowTimeout,
+		"with --watch and --csv: how long a row waits for its image")
+	f.StringVar(&src.rowOrder, "row-order", "",
+		"with --watch and --csv: a row is written 'before' or 'after' its image (default: as for a name's first image)")
 	f.StringVar(&src.levels, "levels", "", "black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")
 	f.BoolVar(&src.recursive, "recursive", false, "include subfolders")
 	f.BoolVar(&src.noSerial, "no-serial", false, "do not use the file name as the part's serial")
@@ -94,7 +103,14 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 	once := func() (camera.Source, error) {
 		switch {
 		case f.Watch != "":
-			return camera.NewWatch(camera.WatchConfig{Dir: f.Watch, CSV: f.CSV, Recursive: f.recursive, NoSerial: f.noSerial, Levels: levels}, log)
+			watch, err := camera.NewWatch(camera.WatchConfig{
+				Dir: f.Watch, CSV: f.CSV, Recursive: f.recursive, NoSerial: f.noSerial, Levels: levels,
+				RowTimeout: f.rowTimeout, RowOrder: camera.RowOrder(f.rowOrder),
+			}, log)
+			if err == nil {
+				f.watch.Store(watch)
+			}
+			return watch, err
 		case f.video != "":
 			return video.Open(video.Config{Path: f.video, NoSerial: f.noSerial})
 		case f.Boards > 0:
@@ -128,6 +144,19 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 		}
 	}
 	return camera.NewLabelled(src, f.Labels)
+}
+
+// Declare lets a stream tell its node the state and the view of the live source that Open returned.
+func (f *SourceFlags) Declare(c *camera.StreamConfig) {
+	switch {
+	case f.Camera != nil:
+		c.Fault = func() string { return f.Camera.LiveStats().Fault() }
+	case f.Watch != "":
+		c.Fault = func() string { return f.watch.Load().LiveStats().Fault() }
+	}
+	if f.Live() && f.CSV == "" {
+		c.View = f.Labels.View
+	}
 }
 
 // Live reports whether the source follows a line: it has no end, and the recipe's budget applies.

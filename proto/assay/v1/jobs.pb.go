@@ -30,7 +30,8 @@ type JobOrder struct {
 	Lot       string                 `protobuf:"bytes,3,opt,name=lot,proto3" json:"lot,omitempty"`
 	WorkOrder string                 `protobuf:"bytes,4,opt,name=work_order,json=workOrder,proto3" json:"work_order,omitempty"`
 	Product   string                 `protobuf:"bytes,5,opt,name=product,proto3" json:"product,omitempty"`
-	// Applies if neither the frame nor its Hello names a recipe.
+	// Applies if neither the frame nor its Hello names a recipe. A frame that names another one is UNDETERMINED, unless
+	// recipe_kept is set.
 	Recipe string `protobuf:"bytes,6,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	// Planned number of parts in the lot; 0: unspecified.
 	Expected int32 `protobuf:"varint,7,opt,name=expected,proto3" json:"expected,omitempty"`
@@ -38,8 +39,10 @@ type JobOrder struct {
 	Count int32                  `protobuf:"varint,8,opt,name=count,proto3" json:"count,omitempty"`
 	Time  *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=time,proto3" json:"time,omitempty"`
 	// The requester's name and network address.
-	By            string `protobuf:"bytes,10,opt,name=by,proto3" json:"by,omitempty"`
-	Peer          string `protobuf:"bytes,11,opt,name=peer,proto3" json:"peer,omitempty"`
+	By   string `protobuf:"bytes,10,opt,name=by,proto3" json:"by,omitempty"`
+	Peer string `protobuf:"bytes,11,opt,name=peer,proto3" json:"peer,omitempty"`
+	// The order named no recipe, and kept that of the order before it.
+	RecipeKept    bool `protobuf:"varint,12,opt,name=recipe_kept,json=recipeKept,proto3" json:"recipe_kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -149,6 +152,13 @@ func (x *JobOrder) GetPeer() string {
 		return x.Peer
 	}
 	return ""
+}
+
+func (x *JobOrder) GetRecipeKept() bool {
+	if x != nil {
+		return x.RecipeKept
+	}
+	return false
 }
 
 type GetJobRequest struct {
@@ -408,7 +418,7 @@ var File_assay_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa1\x02\n" +
+	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc2\x02\n" +
 	"\bJobOrder\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -422,7 +432,9 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\x04time\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x0e\n" +
 	"\x02by\x18\n" +
 	" \x01(\tR\x02by\x12\x12\n" +
-	"\x04peer\x18\v \x01(\tR\x04peer\"=\n" +
+	"\x04peer\x18\v \x01(\tR\x04peer\x12\x1f\n" +
+	"\vrecipe_kept\x18\f \x01(\bR\n" +
+	"recipeKept\"=\n" +
 	"\rGetJobRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"d\n" +

@@ -31,8 +31,11 @@ const (
 type JobServiceClient interface {
 	// The job order of a station, and those before it.
 	GetJob(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*GetJobResponse, error)
-	// Replaces a station's whole job order. It applies to frames that arrive after the response. NOT_FOUND for an unknown
-	// recipe.
+	// Replaces a station's job order. It applies to images that are taken after the response. An order without a recipe
+	// keeps the previous one, unless all its fields are empty.
+	//
+	// NOT_FOUND for an unknown recipe. FAILED_PRECONDITION if a connected camera names another recipe, or if the order
+	// changes the product and would keep the previous product's recipe.
 	SetJob(ctx context.Context, in *SetJobRequest, opts ...grpc.CallOption) (*SetJobResponse, error)
 }
 
@@ -72,8 +75,11 @@ func (c *jobServiceClient) SetJob(ctx context.Context, in *SetJobRequest, opts .
 type JobServiceServer interface {
 	// The job order of a station, and those before it.
 	GetJob(context.Context, *GetJobRequest) (*GetJobResponse, error)
-	// Replaces a station's whole job order. It applies to frames that arrive after the response. NOT_FOUND for an unknown
-	// recipe.
+	// Replaces a station's job order. It applies to images that are taken after the response. An order without a recipe
+	// keeps the previous one, unless all its fields are empty.
+	//
+	// NOT_FOUND for an unknown recipe. FAILED_PRECONDITION if a connected camera names another recipe, or if the order
+	// changes the product and would keep the previous product's recipe.
 	SetJob(context.Context, *SetJobRequest) (*SetJobResponse, error)
 	mustEmbedUnimplementedJobServiceServer()
 }

@@ -80,7 +80,9 @@ type GetStatusResponse struct {
 	// Libraries that the node runs on: onnxruntime, opencv, turbojpeg, sqlite.
 	Libraries map[string]string `protobuf:"bytes,11,rep,name=libraries,proto3" json:"libraries,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Why it is not ready; empty when it is.
-	Reasons       []string `protobuf:"bytes,12,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	Reasons []string `protobuf:"bytes,12,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// The stations that are in use, by line and name. They do not affect ready.
+	Stations      []*StationStatus `protobuf:"bytes,30,rep,name=stations,proto3" json:"stations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -213,6 +215,93 @@ func (x *GetStatusResponse) GetReasons() []string {
 	return nil
 }
 
+func (x *GetStatusResponse) GetStations() []*StationStatus {
+	if x != nil {
+		return x.Stations
+	}
+	return nil
+}
+
+// A station's ready flag, as the PLC and MQTT get it from this node.
+type StationStatus struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	// A good part that comes now can pass.
+	Ready bool `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
+	// Why it is not ready: CAMERA, RECIPE or NODE. Empty while it is ready.
+	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The same for a person, with the remedy.
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StationStatus) Reset() {
+	*x = StationStatus{}
+	mi := &file_assay_v1_node_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StationStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StationStatus) ProtoMessage() {}
+
+func (x *StationStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StationStatus.ProtoReflect.Descriptor instead.
+func (*StationStatus) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StationStatus) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *StationStatus) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *StationStatus) GetReady() bool {
+	if x != nil {
+		return x.Ready
+	}
+	return false
+}
+
+func (x *StationStatus) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *StationStatus) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // The data directory.
 type Storage struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -235,7 +324,7 @@ type Storage struct {
 
 func (x *Storage) Reset() {
 	*x = Storage{}
-	mi := &file_assay_v1_node_proto_msgTypes[2]
+	mi := &file_assay_v1_node_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +336,7 @@ func (x *Storage) String() string {
 func (*Storage) ProtoMessage() {}
 
 func (x *Storage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[2]
+	mi := &file_assay_v1_node_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +349,7 @@ func (x *Storage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Storage.ProtoReflect.Descriptor instead.
 func (*Storage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Storage) GetDirectory() string {
@@ -331,7 +420,7 @@ var File_assay_v1_node_proto protoreflect.FileDescriptor
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10GetStatusRequest\"\xac\x05\n" +
+	"\x10GetStatusRequest\"\xe1\x05\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -347,13 +436,20 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x06alarms\x18\x15 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\x120\n" +
 	"\awaiting\x18\x14 \x03(\v2\x16.assay.v1.WaitingBoardR\awaiting\x12H\n" +
 	"\tlibraries\x18\v \x03(\v2*.assay.v1.GetStatusResponse.LibrariesEntryR\tlibraries\x12\x18\n" +
-	"\areasons\x18\f \x03(\tR\areasons\x1a9\n" +
+	"\areasons\x18\f \x03(\tR\areasons\x123\n" +
+	"\bstations\x18\x1e \x03(\v2\x17.assay.v1.StationStatusR\bstations\x1a9\n" +
 	"\vFramesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a<\n" +
 	"\x0eLibrariesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x84\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x81\x01\n" +
+	"\rStationStatus\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x14\n" +
+	"\x05ready\x18\x03 \x01(\bR\x05ready\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x84\x03\n" +
 	"\aStorage\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1d\n" +
 	"\n" +
@@ -387,33 +483,35 @@ func file_assay_v1_node_proto_rawDescGZIP() []byte {
 	return file_assay_v1_node_proto_rawDescData
 }
 
-var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_assay_v1_node_proto_goTypes = []any{
 	(*GetStatusRequest)(nil),    // 0: assay.v1.GetStatusRequest
 	(*GetStatusResponse)(nil),   // 1: assay.v1.GetStatusResponse
-	(*Storage)(nil),             // 2: assay.v1.Storage
-	nil,                         // 3: assay.v1.GetStatusResponse.FramesEntry
-	nil,                         // 4: assay.v1.GetStatusResponse.LibrariesEntry
-	nil,                         // 5: assay.v1.Storage.ImagesEntry
-	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
-	(*Alarm)(nil),               // 7: assay.v1.Alarm
-	(*WaitingBoard)(nil),        // 8: assay.v1.WaitingBoard
+	(*StationStatus)(nil),       // 2: assay.v1.StationStatus
+	(*Storage)(nil),             // 3: assay.v1.Storage
+	nil,                         // 4: assay.v1.GetStatusResponse.FramesEntry
+	nil,                         // 5: assay.v1.GetStatusResponse.LibrariesEntry
+	nil,                         // 6: assay.v1.Storage.ImagesEntry
+	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
+	(*Alarm)(nil),               // 8: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 9: assay.v1.WaitingBoard
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
-	6, // 0: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	2, // 1: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
-	3, // 2: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
-	7, // 3: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	8, // 4: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
-	4, // 5: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	5, // 6: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	0, // 7: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	1, // 8: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	8, // [8:9] is the sub-list for method output_type
-	7, // [7:8] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	7, // 0: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	3, // 1: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
+	4, // 2: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
+	8, // 3: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
+	9, // 4: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	5, // 5: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	2, // 6: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
+	6, // 7: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	0, // 8: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	1, // 9: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	9, // [9:10] is the sub-list for method output_type
+	8, // [8:9] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -423,14 +521,14 @@ func file_assay_v1_node_proto_init() {
 	}
 	file_assay_v1_alarms_proto_init()
 	file_assay_v1_conveyor_proto_init()
-	file_assay_v1_node_proto_msgTypes[2].OneofWrappers = []any{}
+	file_assay_v1_node_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_node_proto_rawDesc), len(file_assay_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,16 +19,18 @@ JOB_CLASS_BULK: JobClass
 JOB_CLASS_BACKGROUND: JobClass
 
 class InspectRequest(_message.Message):
-    __slots__ = ("hello", "frame", "announced", "dropped")
+    __slots__ = ("hello", "frame", "announced", "dropped", "state")
     HELLO_FIELD_NUMBER: _ClassVar[int]
     FRAME_FIELD_NUMBER: _ClassVar[int]
     ANNOUNCED_FIELD_NUMBER: _ClassVar[int]
     DROPPED_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
     hello: Hello
     frame: Frame
     announced: Announced
     dropped: Dropped
-    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., frame: _Optional[_Union[Frame, _Mapping]] = ..., announced: _Optional[_Union[Announced, _Mapping]] = ..., dropped: _Optional[_Union[Dropped, _Mapping]] = ...) -> None: ...
+    state: CameraState
+    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., frame: _Optional[_Union[Frame, _Mapping]] = ..., announced: _Optional[_Union[Announced, _Mapping]] = ..., dropped: _Optional[_Union[Dropped, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ...) -> None: ...
 
 class InspectResponse(_message.Message):
     __slots__ = ("welcome", "answer", "credit", "recorded", "alive", "assigned")
@@ -47,7 +49,7 @@ class InspectResponse(_message.Message):
     def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., credit: _Optional[_Union[Credit, _Mapping]] = ..., recorded: _Optional[_Union[Recorded, _Mapping]] = ..., alive: _Optional[_Union[Alive, _Mapping]] = ..., assigned: _Optional[_Union[Assigned, _Mapping]] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("line", "station", "camera", "session", "recipe", "client", "sent")
+    __slots__ = ("line", "station", "camera", "session", "recipe", "client", "sent", "state", "view", "simulated")
     LINE_FIELD_NUMBER: _ClassVar[int]
     STATION_FIELD_NUMBER: _ClassVar[int]
     CAMERA_FIELD_NUMBER: _ClassVar[int]
@@ -55,6 +57,9 @@ class Hello(_message.Message):
     RECIPE_FIELD_NUMBER: _ClassVar[int]
     CLIENT_FIELD_NUMBER: _ClassVar[int]
     SENT_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    VIEW_FIELD_NUMBER: _ClassVar[int]
+    SIMULATED_FIELD_NUMBER: _ClassVar[int]
     line: str
     station: str
     camera: str
@@ -62,7 +67,16 @@ class Hello(_message.Message):
     recipe: str
     client: str
     sent: SendTime
-    def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., session: _Optional[str] = ..., recipe: _Optional[str] = ..., client: _Optional[str] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ...) -> None: ...
+    state: CameraState
+    view: str
+    simulated: bool
+    def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., camera: _Optional[str] = ..., session: _Optional[str] = ..., recipe: _Optional[str] = ..., client: _Optional[str] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., state: _Optional[_Union[CameraState, _Mapping]] = ..., view: _Optional[str] = ..., simulated: bool = ...) -> None: ...
+
+class CameraState(_message.Message):
+    __slots__ = ("fault",)
+    FAULT_FIELD_NUMBER: _ClassVar[int]
+    fault: str
+    def __init__(self, fault: _Optional[str] = ...) -> None: ...
 
 class SendTime(_message.Message):
     __slots__ = ("monotonic", "wall")

@@ -1,0 +1,49 @@
+package camera
+
+import (
+	"strings"
+	"time"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// statePoll is how often StreamConfig.Fault is asked.
+	statePoll = 250 * time.Millisecond
+	// stateRepeat is how often an unchanged state is sent again. By that a node notices a cable that was pulled.
+	stateRepeat = 500 * time.Millisecond
+)
+
+// cameraState returns the message for the camera's state, or nil if the stream reports none.
+func (s *Stream) cameraState() *assayv1.CameraState {
+	if s.cfg.Fault == nil {
+		return nil
+	}
+	// A file's name may be no UTF-8, and a message with such a string would end the link.
+	return &assayv1.CameraState{Fault: strings.ToValidUTF8(s.cfg.Fault(), "?")}
+}
+
+// reportState has the camera's state sent on a link until that ends.
+func (s *Stream) reportState(l *link) {
+	poll := time.NewTicker(statePoll)
+	defer poll.Stop()
+	var sent string
+	var sentAt time.Time
+	for {
+		select {
+		case <-l.ctx.Done():
+			return
+		case <-poll.C:
+		}
+		state := s.cameraState()
+		if state.GetFault() == sent && time.Since(sentAt) < stateRepeat {
+			continue
+		}
+		sent = state.GetFault()
+		sentAt = time.Now()
+		s.mu.Lock()
+		l.state = state
+		s.ring()
+		s.mu.Unlock()
+	}
+}

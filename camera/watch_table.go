@@ -1,0 +1,284 @@
+package camera
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// DefaultRowTimeout is how long a row of a watched folder's table waits for its image.
+const DefaultRowTimeout = 30 * time.Second
+
+// RowOrder says whether a program writes a part's row before or after its image. Where all images have one name, only
+// the order tells a part's row from its neighbour's: after one missing image or row, every later image would get the
+// wrong serial.
+type RowOrder string
+
+// The orders. The empty one is not known.
+const (
+	RowBefore RowOrder = "before"
+	RowAfter  RowOrder = "after"
+)
+
+// Validate returns an error that wraps inspection.ErrInvalid for an unknown order.
+func (o RowOrder) Validate() error {
+	if o != "" && o != RowBefore && o != RowAfter {
+		return fmt.Errorf("%w: the row order is %q: write before or after", inspection.ErrInvalid, string(o))
+	}
+	return nil
+}
+
+// table is a table of frames that may change while it is used. It gives a row that identifies a part to one image.
+// Without WatchConfig.CSV every image has the empty row.
+type table struct {
+	cfg    WatchConfig
+	log    *slog.Logger
+	ledger *rowLedger
+
+	rows    map[string]tableRow // the last one of each name
+	serials bool                // it has a column serial
+	info    fs.FileInfo         // of the file that was read last, good or bad
+	text    []byte              // of the last table that had anything new
+	checked time.Time           // the last look at which rows was up to date
+	faulty  bool                // the file cannot be read as it is now
+}
+
+// tableRow is the last row of a name.
+type tableRow struct {
+	FrameRow
+	copies int  // of rows in the table that equal it
+	last   bool // of the whole table
+}
+
+// identifies reports whether a row belongs to one part. Others, such as a name's view, hold for every image.
+func (r tableRow) identifies() bool { return r.Frame.Serial != "" || r.Frame.RunID != "" }
+
+// content is equal for rows that say the same.
+func (r tableRow) content() string {
+	f := r.Frame
+	text := fmt.Appendf(nil, "%q %v %v %v", []string{f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe},
+		f.CapturedAt.UnixMicro(), f.Budget, r.Levels)
+	if f.Encoder != nil {
+		text = fmt.Append(text, " ", *f.Encoder)
+	}
+	return fmt.Sprintf("%s/%08x", f.Serial, crc32.ChecksumIEEE(text))
+}
+
+// openTable reads the table and what was used of it. It writes nothing, because another Watch may be running.
+func openTable(cfg WatchConfig, log *slog.Logger) (*table, error) {
+	cfg.RowTimeout = cmp.Or(cfg.RowTimeout, DefaultRowTimeout)
+	if cfg.RowTimeout < 0 {
+		return nil, fmt.Errorf("%w: the row timeout is %v: give a time above 0", inspection.ErrInvalid, cfg.RowTimeout)
+	}
+	if err := cfg.RowOrder.Validate(); err != nil {
+		return nil, err
+	}
+	t := &table{cfg: cfg, log: log}
+	if cfg.CSV == "" {
+		return t, nil
+	}
+	if _, err := t.read(); err != nil {
+		return nil, err
+	}
+	t.info = nil // the first look notes its rows
+	var err error
+	t.ledger, err = openLedger(filepath.Join(cfg.Dir, ProcessedDir, ledgerName))
+	return t, err
+}
+
+func (t *table) read() (text []byte, err error) {
+	text, t.info, err = readPicture(t.cfg.CSV, DefaultMaxBytes)
+	if err != nil {
+		return nil, fmt.Errorf("table of frames %s: %w", t.cfg.CSV, err)
+	}
+	rows, columns, err := ReadFramesCSV(bytes.NewReader(text))
+	if err != nil {
+		return nil, fmt.Errorf("table of frames %s: %w", t.cfg.CSV, err)
+	}
+	t.serials = slices.Contains(columns, "serial")
+	t.rows = map[string]tableRow{}
+	for i, row := range slices.Backward(rows) {
+		name := path.Clean(filepath.ToSlash(row.File))
+		this := tableRow{FrameRow: row, copies: 1, last: i == len(rows)-1}
+		switch later, known := t.rows[name]; {
+		case !known:
+			t.rows[name] = this
+		case later.Frame.Serial == row.Frame.Serial && later.content() == this.content():
+			later.copies++
+			t.rows[name] = later
+		}
+	}
+	return text, nil
+}
+
+// refresh reads the table again where it has changed. One with a fault changes nothing until it is mended.
+func (t *table) refresh(now time.Time) {
+	if t.cfg.CSV == "" {
+		return
+	}
+	info, err := os.Stat(t.cfg.CSV)
+	unchanged := err == nil && t.info != nil && sameFile(t.info, info) || err != nil && t.info == nil
+	if !unchanged {
+		text, err := t.read()
+		t.faulty = err != nil
+		switch {
+		case t.faulty:
+			t.log.Warn("the table of frames cannot be read: the rows of before hold until it can", "error", err)
+		case !bytes.HasPrefix(t.text, text): // else it was cut short, or is being written again
+			t.text = text
+			t.noteRows(arrival(t.info.ModTime(), t.checked, now), now)
+		}
+	}
+	if !t.faulty {
+		t.checked = now
+	}
+}
+
+// arrival estimates when a file was written that a look at before did not see and the look at now does. The file's own
+// time may be that of another computer's clock.
+func arrival(written, before, now time.Time) time.Time {
+	switch {
+	case written.Before(before):
+		return before
+	case written.After(now):
+		return now
+	}
+	return now.Add(written.Sub(now)) // with now's monotonic reading
+}
+
+// noteRows enters the rows that are new. A row that is written again with the same text is not, unless the table holds
+// it once more.
+func (t *table) noteRows(arrived, now time.Time) {
+	var fresh []*rowState
+	for name, row := range t.rows {
+		if !row.identifies() {
+			continue
+		}
+		next := &rowState{Name: name, Row: row.content(), Copies: row.copies, seen: now}
+		next.Earliest = t.checked
+		next.Latest = arrived
+		if row.last { // the file's time is that of its last row
+			next.Earliest = arrived
+		}
+		if old := t.ledger.states[name]; old != nil {
+			if old.Row == next.Row && row.copies <= old.Copies {
+				continue
+			}
+			next.Order = old.Order
+			if old.Image == "" {
+				t.log.Warn("a row of the table of frames got no image: its part may not be inspected",
+					"file", name, "row", old.Row)
+			}
+		}
+		fresh = append(fresh, next)
+	}
+	t.ledger.forget(func(name string) bool { return t.rows[name].copies == 0 }, len(t.rows))
+	_ = t.save(fresh...) // a row is saved again before it is used
+}
+
+// save keeps states across a restart. The log names a failure once.
+func (t *table) save(states ...*rowState) error {
+	failed := t.ledger.failed
+	err := t.ledger.save(states...)
+	if err != nil && !failed {
+		t.log.Warn("images wait, because the use of their rows cannot be saved", "error", err)
+	}
+	return err
+}
+
+// mayServe reports whether rowFor may have a row for a file that had none.
+func (t *table) mayServe(name string, f *watched) bool {
+	row, listed := t.rows[name]
+	if !row.identifies() {
+		return listed
+	}
+	state := t.ledger.states[name]
+	return state != nil && state.Image == "" && t.check(state, f) == nil
+}
+
+// rowFor returns the row of a file with these bytes, or why it has none so far.
+func (t *table) rowFor(name string, f *watched, data []byte) (FrameRow, error) {
+	row, listed := t.rows[name]
+	switch {
+	case t.cfg.CSV == "" || listed && !row.identifies():
+		return row.FrameRow, nil
+	case !listed:
+		return FrameRow{}, fmt.Errorf("%w: it has no row in the table of frames: add one and put the image back",
+			inspection.ErrInvalid)
+	}
+	var err error
+	switch state := t.ledger.states[name]; {
+	case state == nil || state.Row != row.content() || state.Image != "" && state.Image != imageID(f, data):
+		err = fmt.Errorf("%w: its row in the table of frames was used for an earlier image: "+
+			"write a new row for each image", inspection.ErrInvalid)
+	case state.Image == "": // else the image was taken before, and no node has recorded it
+		err = t.check(state, f)
+	}
+	if err != nil {
+		return FrameRow{}, err
+	}
+	return row.FrameRow, nil
+}
+
+// check returns why an unused row is not that of a file.
+func (t *table) check(state *rowState, f *watched) error {
+	order := t.orderOf(state, f)
+	usual := cmp.Or(t.cfg.RowOrder, state.Order)
+	switch lead := f.arrived.Sub(state.Latest); {
+	case !state.seen.Before(t.checked): // a row counts from its second look on
+		return fmt.Errorf("%w: its row in the table of frames may be incomplete: write each row at once",
+			inspection.ErrInvalid)
+	case lead > t.cfg.RowTimeout:
+		return fmt.Errorf("%w: its row in the table of frames has expired, for it was written %v earlier: "+
+			"write a new row for each image, or raise the row timeout", inspection.ErrInvalid, lead.Round(time.Second))
+	case order != "" && usual != "" && order != usual:
+		return fmt.Errorf("%w: its row in the table of frames was written %s the image and not %s, so it may be "+
+			"another part's: write a row for each image, or state the row order", inspection.ErrInvalid, order, usual)
+	}
+	return nil
+}
+
+// orderOf is empty for a row and a file that came too close together to tell.
+func (t *table) orderOf(state *rowState, f *watched) RowOrder {
+	switch {
+	case f.arrived.Sub(state.Latest) > t.cfg.Poll:
+		return RowBefore
+	case state.Earliest.Sub(f.arrived) > t.cfg.Poll:
+		return RowAfter
+	}
+	return ""
+}
+
+// use gives the row that rowFor returned to the file for good. After an error the image must not be sent, because the
+// next start would give the row to another one.
+func (t *table) use(name string, f *watched, data []byte) error {
+	if !t.rows[name].identifies() {
+		return nil
+	}
+	unused := *t.ledger.states[name]
+	used := unused
+	if used.Image == "" {
+		used.Image = imageID(f, data)
+		used.Order = cmp.Or(t.cfg.RowOrder, used.Order, t.orderOf(&used, f))
+	}
+	err := t.save(&used)
+	if err != nil && f.state != fileDone {
+		t.ledger.states[name] = &unused
+	}
+	return err
+}
+
+// imageID knows a file again after a restart.
+func imageID(f *watched, data []byte) string {
+	return fmt.Sprintf("%d/%08x", f.info.ModTime().UnixNano(), crc32.ChecksumIEEE(data))
+}

@@ -1,0 +1,121 @@
+package inspection
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// StationCameras are the cameras of a station whose frames count for parts.
+type StationCameras struct {
+	Local  []CameraConn // connected to this node, the oldest first
+	Remote []CameraConn // connected to another node
+	Left   bool         // a camera that reported its state has left this node lately
+}
+
+// All returns the connections at all nodes.
+func (s StationCameras) All() []CameraConn { return slices.Concat(s.Local, s.Remote) }
+
+// StopCause says who must act when a station is not ready.
+type StopCause string
+
+// The causes. A station that is ready has the empty one.
+const (
+	CauseCamera StopCause = "CAMERA" // a camera is missing, or cannot take images
+	CauseRecipe StopCause = "RECIPE" // a recipe cannot judge, or contradicts the job order
+	CauseNode   StopCause = "NODE"   // the node cannot record
+)
+
+// StationStatus is a station's ready flag as one node sees it. PLC, MQTT, page and status all show this one.
+type StationStatus struct {
+	Line, Station string
+	Cause         StopCause
+	Reason        string // for a person, with the remedy
+	// Unused: the station is not ready only because it has no camera at this node, and none is missed.
+	Unused bool
+}
+
+// Ready reports whether a good part that comes now can pass.
+func (s StationStatus) Ready() bool { return s.Cause == "" }
+
+// Station is what decides whether a station is ready.
+type Station struct {
+	Line, Name string
+	Armed      bool // a line controller announces its parts
+	Order      JobOrder
+	Cameras    StationCameras
+	Recipes    []RecipeStatus // all of this node
+	Recording  RecordingStatus
+}
+
+// Status returns the station's ready flag, with the first reason that stands against it.
+func (s Station) Status() StationStatus {
+	status := StationStatus{Line: s.Line, Station: s.Name}
+	status.Cause, status.Reason = s.checkCameras()
+	switch {
+	case !status.Ready():
+	case len(s.Cameras.Local) == 0:
+		status.Cause = CauseCamera
+		status.Reason = "no camera is connected to this node: start the camera's client, and check its network"
+		status.Unused = len(s.Cameras.Remote) > 0 || !s.Armed && !s.Cameras.Left
+	case s.Recording.DiskFailing:
+		status.Cause = CauseNode
+		status.Reason = "the data disk accepts no writes: free some space, or replace it"
+	case s.Recording.DatabaseAway:
+		status.Cause = CauseNode
+		status.Reason = "the shared database is unreachable: check the server that record.url names"
+	default:
+		status.Cause, status.Reason = s.checkRecipes()
+	}
+	return status
+}
+
+// checkCameras looks at the cameras of all nodes: a part needs each of them.
+func (s Station) checkCameras() (StopCause, string) {
+	cameras := s.Cameras.All()
+	for _, c := range cameras {
+		// A camera that has connected again leaves its old connection behind for a while.
+		works := func(other CameraConn) bool { return other.Key.Camera == c.Key.Camera && other.Fault == "" }
+		switch {
+		case c.Fault != "" && !slices.ContainsFunc(cameras, works):
+			return CauseCamera, fmt.Sprintf("camera %s: %s", c.Key.Camera, c.Fault)
+		case c.Fault == "" && s.Order.Contradicts(c.Recipe):
+			return CauseRecipe, fmt.Sprintf("camera %s names recipe %q, and the job order %q: "+
+				"let the camera name no recipe, or correct the order", c.Key.Camera, c.Recipe, s.Order.Recipe)
+		}
+	}
+	for _, c := range cameras {
+		recipe := s.recipe(cmp.Or(c.Recipe, s.Order.Recipe)).Recipe
+		for _, view := range recipe.PartSpec().Views {
+			if !slices.ContainsFunc(cameras, func(c CameraConn) bool { return c.View == "" || c.View == view }) {
+				return CauseCamera, fmt.Sprintf("recipe %q requires view %q, and no camera of that view is connected: "+
+					"start its client, and check its settings", recipe.Name, view)
+			}
+		}
+	}
+	return "", ""
+}
+
+// checkRecipes looks at the recipes that would judge the frames which come to this node.
+func (s Station) checkRecipes() (StopCause, string) {
+	for _, c := range s.Cameras.Local {
+		name := cmp.Or(c.Recipe, s.Order.Recipe)
+		switch {
+		case name != "" && !s.recipe(name).Ready:
+			return CauseRecipe, fmt.Sprintf("recipe %q is missing or not ready: see 'assay recipes'", name)
+		case !slices.ContainsFunc(s.Recipes, func(r RecipeStatus) bool { return r.Ready }): // its frames may name any
+			return CauseRecipe, "no recipe is ready: see 'assay recipes'"
+		}
+	}
+	return "", ""
+}
+
+// recipe returns the zero value for a recipe that the node lacks.
+func (s Station) recipe(name string) RecipeStatus {
+	for _, r := range s.Recipes {
+		if r.Recipe.Name == name {
+			return r
+		}
+	}
+	return RecipeStatus{}
+}

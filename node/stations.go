@@ -1,0 +1,72 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// knownStations returns the stations that are armed, or have a job order or a camera, by line and name.
+func (n *Node) knownStations() (all []station) {
+	for _, name := range n.cfg.armedStations() {
+		all = append(all, station{name.Line, name.Station})
+	}
+	for _, order := range n.jobs.current() {
+		all = append(all, station{order.Line, order.Station})
+	}
+	for _, camera := range n.cameras.Names() {
+		all = append(all, station{camera.Line, camera.Station})
+	}
+	slices.SortFunc(all, func(a, b station) int { return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.name, b.name)) })
+	return slices.Compact(all)
+}
+
+// stationStatus returns a station's ready flag. It reads only memory.
+func (n *Node) stationStatus(at station, cameras inspection.StationCameras) inspection.StationStatus {
+	return inspection.Station{
+		Line:      at.line,
+		Name:      at.name,
+		Armed:     n.stations.Station(at.line, at.name) != nil,
+		Order:     n.jobs.Order(at.line, at.name),
+		Cameras:   cameras,
+		Recipes:   n.catalog.Recipes(),
+		Recording: n.recording(),
+	}.Status()
+}
+
+// readyForPart reports whether a good part that is requested now can pass.
+func (n *Node) readyForPart(line, name string) bool {
+	return n.stationStatus(station{line, name}, n.cameras.OfStation(line, name)).Ready()
+}
+
+// stationsInUse returns the ready flags that people are shown. A station that only has an old job order, or works at
+// another node, would be a false alarm for ever.
+func (n *Node) stationsInUse() (all []inspection.StationStatus) {
+	for _, at := range n.knownStations() {
+		if status := n.stationStatus(at, n.cameras.OfStation(at.line, at.name)); !status.Unused {
+			all = append(all, status)
+		}
+	}
+	return all
+}
+
+// keptRecipeWarnings names the cameras that do not use the recipe which their station's job order has kept. Such an
+// order binds no camera, so their parts may pass.
+func (n *Node) keptRecipeWarnings() (warnings []string) {
+	for _, order := range n.jobs.current() {
+		if !order.RecipeKept {
+			continue
+		}
+		for _, c := range n.cameras.OfStation(order.Line, order.Station).All() {
+			if c.Recipe != "" && c.Recipe != order.Recipe {
+				warnings = append(warnings, fmt.Sprintf("camera %s inspects by recipe %q, and the last job order that "+
+					"named one said %q: name the right recipe in the order, or clear it with an empty order",
+					c.Key.CameraName(), c.Recipe, order.Recipe))
+			}
+		}
+	}
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
+}
