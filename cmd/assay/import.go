@@ -96,7 +96,7 @@ func (a *app) importModel(ctx context.Context, file string, f importFlags) error
 	dir, err := writeVersion(filepath.Join(f.out, name), graph, text, f.again)
 	var same *sameGraphError
 	if errors.As(err, &same) && f.samples.bad != "" {
-		return a.retrySamples(ctx, same.dir, graph, m, f.samples)
+		return a.retrySamples(ctx, same.dir, graph, m, options.Labels, f.samples)
 	}
 	if err != nil {
 		return fmt.Errorf("import %s: %w", file, err)
@@ -108,7 +108,7 @@ func (a *app) importModel(ctx context.Context, file string, f importFlags) error
 func (a *app) finishImport(ctx context.Context, result imported, text []byte, m *onnx.Model, f sampleFlags) error {
 	dir := result.Dir
 	manifest := filepath.Join(dir, models.ManifestFile)
-	faults := checkManifest(manifest, text, m)
+	_, faults := checkManifest(manifest, text, m)
 	result.Complete = faults == nil
 	if result.Complete && f.bad != "" {
 		var err error
@@ -135,14 +135,21 @@ func (a *app) finishImport(ctx context.Context, result imported, text []byte, m 
 
 // retrySamples tries a version that was imported before, with its manifest as a person has left it. A node may have
 // that version, so its files do not change: the golden set goes into a new one.
-func (a *app) retrySamples(ctx context.Context, dir string, graph []byte, m *onnx.Model, f sampleFlags) error {
+// labels are those of the flags, nil if there are none.
+func (a *app) retrySamples(
+	ctx context.Context, dir string, graph []byte, m *onnx.Model, labels []string, f sampleFlags,
+) error {
 	file := filepath.Join(dir, models.ManifestFile)
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("read the manifest: %w", err)
 	}
-	if err := checkManifest(file, text, m); err != nil {
+	manifest, err := checkManifest(file, text, m)
+	if err != nil {
 		return &cli.CheckError{Reason: fmt.Sprintf("no image was tried, because %s needs a correction: %v", file, err)}
+	}
+	if labels != nil && !slices.Equal(labels, manifest.Labels) {
+		return fmt.Errorf("%s has other labels than the flags: edit it, or give --force for a further version", file)
 	}
 	report, err := a.trySamples(ctx, dir, f)
 	if err != nil {
@@ -164,12 +171,12 @@ func (a *app) retrySamples(ctx context.Context, dir string, graph []byte, m *onn
 }
 
 // checkManifest validates a manifest against its graph, as a node does.
-func checkManifest(file string, text []byte, m *onnx.Model) error {
+func checkManifest(file string, text []byte, m *onnx.Model) (models.Manifest, error) {
 	manifest, err := models.ParseManifest(file, text)
 	if err != nil {
-		return err
+		return manifest, err
 	}
-	return manifest.Check(models.InfoOf(m))
+	return manifest, manifest.Check(models.InfoOf(m))
 }
 
 // readGraph reads a graph of a size that nodes take, and checks that it is one.
