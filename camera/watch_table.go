@@ -66,8 +66,8 @@ func (r tableRow) identifies() bool { return r.Frame.Serial != "" || r.Frame.Run
 // content is equal for rows that say the same.
 func (r tableRow) content() string {
 	f := r.Frame
-	text := fmt.Appendf(nil, "%q %v %v %v", []string{f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe},
-		f.CapturedAt.UnixMicro(), f.Budget, r.Levels)
+	names := []string{f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe}
+	text := fmt.Appendf(nil, "%q %v %v %v", names, f.CapturedAt.UnixMicro(), f.Budget, r.Levels)
 	if f.Encoder != nil {
 		text = fmt.Append(text, " ", *f.Encoder)
 	}

@@ -148,7 +148,10 @@ func TestWatchGivesARowToOneImage(t *testing.T) {
 		{name: "no first image", script: "r1 i2 r2", want: "2=2", config: WatchConfig{RowOrder: RowAfter}},
 		{name: "no first row", script: "i1 r2 i2", want: "gap 2=2", config: WatchConfig{RowOrder: RowBefore}},
 		{name: "an expired row", script: "r1 minute i2 r2", want: "2=2"},
-		{name: "a planned lot", script: "A1+A2 I1 minute I2", want: "1=1 2=2", config: WatchConfig{RowTimeout: time.Hour}},
+		{
+			name: "a planned lot", script: "A1+A2 I1 minute I2", want: "1=1 2=2",
+			config: WatchConfig{RowTimeout: time.Hour},
+		},
 
 		{name: "a restart", script: "i1 r1 start i2 r2", want: "1=1 2=2"},
 		{name: "a restart, both at once", script: "i1+r1 start i2 minute", want: "1=1 gap"},

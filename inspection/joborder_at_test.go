@@ -76,7 +76,8 @@ func TestKeepRecipe(t *testing.T) {
 	} {
 		err := c.order.KeepRecipe(earlier)
 		if c.order.Recipe != c.recipe || c.order.RecipeKept != c.kept || errors.Is(err, ErrRefused) != c.refused {
-			t.Errorf("%s: got %+v, %v; want recipe %q, kept %v, refused %v", c.what, c.order, err, c.recipe, c.kept, c.refused)
+			t.Errorf("%s: got %+v, %v; want recipe %q, kept %v, refused %v",
+				c.what, c.order, err, c.recipe, c.kept, c.refused)
 		}
 	}
 }

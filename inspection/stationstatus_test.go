@@ -19,11 +19,15 @@ func TestStationStatus(t *testing.T) {
 		says   string
 		unused bool
 	}{
-		"both cameras work":      {change: func(*Station) {}},
-		"one is unplugged":       {func(s *Station) { s.Cameras.Local[1] = unplugged }, CauseCamera, "camera c2: away", false},
+		"both cameras work": {change: func(*Station) {}},
+		"one is unplugged": {func(s *Station) {
+			s.Cameras.Local[1] = unplugged
+		}, CauseCamera, "camera c2: away", false},
 		"one has connected anew": {change: func(s *Station) { s.Cameras.Remote = []CameraConn{unplugged} }},
-		"one is gone":            {func(s *Station) { s.Cameras.Local = []CameraConn{top} }, CauseCamera, `view "bottom"`, false},
-		"one may show any view":  {change: func(s *Station) { s.Cameras.Local[1].View = "" }},
+		"one is gone": {func(s *Station) {
+			s.Cameras.Local = []CameraConn{top}
+		}, CauseCamera, `view "bottom"`, false},
+		"one may show any view": {change: func(s *Station) { s.Cameras.Local[1].View = "" }},
 		"one is at another node": {change: func(s *Station) {
 			s.Cameras = StationCameras{Local: []CameraConn{top}, Remote: []CameraConn{bottom}}
 		}},
@@ -33,13 +37,17 @@ func TestStationStatus(t *testing.T) {
 		"both are at another node": {func(s *Station) {
 			s.Cameras = StationCameras{Remote: s.Cameras.Local, Left: true}
 		}, CauseCamera, "no camera", true},
-		"only an order":        {func(s *Station) { s.Cameras.Local = nil }, CauseCamera, "no camera", true},
-		"the agent has left":   {func(s *Station) { s.Cameras = StationCameras{Left: true} }, CauseCamera, "no camera", false},
+		"only an order": {func(s *Station) { s.Cameras.Local = nil }, CauseCamera, "no camera", true},
+		"the agent has left": {func(s *Station) {
+			s.Cameras = StationCameras{Left: true}
+		}, CauseCamera, "no camera", false},
 		"the disk fails":       {func(s *Station) { s.Recording.DiskFailing = true }, CauseNode, "disk", false},
 		"the database is away": {func(s *Station) { s.Recording.DatabaseAway = true }, CauseNode, "database", false},
 		"the recipe is cold":   {func(s *Station) { s.Recipes[0].Ready = false }, CauseRecipe, `"board"`, false},
 		"frames name recipes":  {change: func(s *Station) { s.Order = JobOrder{} }},
-		"a camera contradicts": {func(s *Station) { s.Cameras.Local = naming("other") }, CauseRecipe, "job order", false},
+		"a camera contradicts": {func(s *Station) {
+			s.Cameras.Local = naming("other")
+		}, CauseRecipe, "job order", false},
 		"a kept recipe binds no camera": {change: func(s *Station) {
 			s.Cameras.Local = naming("other")
 			s.Order.RecipeKept = true

@@ -19,7 +19,9 @@ func (n *Node) knownStations() (all []station) {
 	for _, camera := range n.cameras.Names() {
 		all = append(all, station{camera.Line, camera.Station})
 	}
-	slices.SortFunc(all, func(a, b station) int { return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.name, b.name)) })
+	slices.SortFunc(all, func(a, b station) int {
+		return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.name, b.name))
+	})
 	return slices.Compact(all)
 }
 

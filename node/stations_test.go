@@ -74,7 +74,10 @@ func TestJobOrdersBindCameras(t *testing.T) {
 
 	fixed = connect("fixed", "a")
 	h.awaitStation(`camera fixed names recipe "a"`)
-	for what, j := range map[string]inspection.Judgement{"camera": judge(fixed, "", false), "frame": judge(following, "a", false)} {
+	for what, j := range map[string]inspection.Judgement{
+		"camera": judge(fixed, "", false),
+		"frame":  judge(following, "a", false),
+	} {
 		if j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonChangeover {
 			t.Errorf("a %s that names another recipe: got %v %s, want UNDETERMINED", what, j.Verdict, j.Reason)
 		}
@@ -83,10 +86,14 @@ func TestJobOrdersBindCameras(t *testing.T) {
 		t.Errorf("a simulated frame: got %v %s, want PASS", j.Verdict, j.Detail)
 	}
 
-	if job, err := h.order(&assayv1.SetJobRequest{Lot: "2"}); err != nil || job.GetRecipe() != "b" || !job.GetRecipeKept() {
+	job, err := h.order(&assayv1.SetJobRequest{Lot: "2"})
+	if err != nil || job.GetRecipe() != "b" || !job.GetRecipeKept() {
 		t.Fatalf("a lot alone: got %v, %v; want recipe b kept", job, err)
 	}
-	for recipe, j := range map[string]inspection.Judgement{"a": judge(fixed, "", false), "b": judge(following, "", false)} {
+	for recipe, j := range map[string]inspection.Judgement{
+		"a": judge(fixed, "", false),
+		"b": judge(following, "", false),
+	} {
 		if j.Verdict != inspection.Pass || j.Recipe.Name != recipe {
 			t.Errorf("under a lot alone: got %v by %q (%s), want PASS by %s", j.Verdict, j.Recipe.Name, j.Detail, recipe)
 		}

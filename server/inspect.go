@@ -84,7 +84,8 @@ func (st *stream) receive() error {
 		case *assayv1.InspectRequest_Hello:
 			err = status.Error(codes.InvalidArgument, "hello was sent a second time: open a new stream for another camera or session")
 		default:
-			err = status.Error(codes.InvalidArgument, "an InspectRequest holds no message that this node knows: send frame, announced, dropped or state")
+			err = status.Error(codes.InvalidArgument,
+				"an InspectRequest holds no message that this node knows: send frame, announced, dropped or state")
 		}
 		if err != nil {
 			return err

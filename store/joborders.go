@@ -16,7 +16,8 @@ const OrderLead = 500 * time.Millisecond
 // productLookback is how many job orders back the product of a kept recipe is looked for.
 const productLookback = 1000
 
-const jobOrderColumns = "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, since, recipe_kept"
+const jobOrderColumns = "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, " +
+	"since, recipe_kept"
 
 // AddJobOrder records a station's next job order, and returns it with its Count, At, Since and the recipe that it
 // keeps. For ErrRefused, see inspection.JobOrder.KeepRecipe.
@@ -59,8 +60,8 @@ func (s *Store) RecordJobOrders(ctx context.Context, orders ...inspection.JobOrd
 func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 	for _, o := range orders {
 		if _, err := t.exec(insertInto("job_orders", jobOrderColumns)+" ON CONFLICT DO NOTHING",
-			o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected, int64(o.Since),
-			o.RecipeKept); err != nil {
+			o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe,
+			o.Expected, int64(o.Since), o.RecipeKept); err != nil {
 			return err
 		}
 	}
@@ -107,8 +108,8 @@ func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (order
 
 func readJobOrders(ctx context.Context, q querier, terms string, args ...any) ([]inspection.JobOrder, error) {
 	return readAll(ctx, q, func(rows *sql.Rows) (o inspection.JobOrder, err error) {
-		err = rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer, &o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since,
-			&o.RecipeKept)
+		err = rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer,
+			&o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since, &o.RecipeKept)
 		return o, err
 	}, "SELECT "+jobOrderColumns+" FROM job_orders o "+terms, args...)
 }

@@ -37,10 +37,11 @@ type registration struct {
 func readRegistrations(ctx context.Context, q querier, terms string, args ...any) ([]registration, error) {
 	return readAll(ctx, q, func(rows *sql.Rows) (r registration, err error) {
 		c, k := &r.conn, &r.conn.Key
-		err = rows.Scan(&r.journal, &c.ID, &k.Line, &k.Station, &k.Camera, &k.Session, &c.Host, jsonColumn{&c.Views}, &r.since, &r.moved,
-			jsonColumn{&c.CameraReport})
+		err = rows.Scan(&r.journal, &c.ID, &k.Line, &k.Station, &k.Camera, &k.Session, &c.Host,
+			jsonColumn{&c.Views}, &r.since, &r.moved, jsonColumn{&c.CameraReport})
 		return r, err
-	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved, report FROM registrations "+terms, args...)
+	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved, report "+
+		"FROM registrations "+terms, args...)
 }
 
 func (j *Journal) heartbeatLoop(ctx context.Context) {

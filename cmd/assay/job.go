@@ -27,7 +27,8 @@ func (a *app) jobCommand() *cobra.Command {
 		Long: "Show a station's job order, or set it with --lot, --work-order, --product, --recipe or --expected.\n" +
 			"From the next frame on, the order supplies the fields that the station's frames leave empty. It\n" +
 			"replaces the previous order: omitted flags become empty, but the recipe is kept. A frame that names\n" +
-			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" + exitStatusHelp,
+			"another recipe than --recipe is UNDETERMINED. --lot \"\" alone ends the job and clears the recipe.\n\n" +
+			exitStatusHelp,
 		Example: "  assay job --line line-1 --station station-1\n  assay job --line line-1 --station station-1 --lot LOT-8 --recipe pump",
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {

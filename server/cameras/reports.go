@@ -88,8 +88,9 @@ func (c *camera) missed() bool { return !c.left.IsZero() && time.Since(c.left) <
 func (r *Registry) Names() (names []inspection.CameraName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	forParts := func(c *Conn) bool { return !c.currentReport().Simulated }
 	for name, camera := range r.cameras {
-		if camera.missed() || slices.ContainsFunc(camera.conns, func(c *Conn) bool { return !c.currentReport().Simulated }) {
+		if camera.missed() || slices.ContainsFunc(camera.conns, forParts) {
 			names = append(names, name)
 		}
 	}
