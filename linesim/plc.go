@@ -42,42 +42,57 @@ func DialPLC(addr string, trigger Trigger) (*PLC, error) {
 	return &PLC{client: client, trigger: trigger}, nil
 }
 
-// Inspect requests a part, triggers the cameras once the station is armed, and reads the part's slot.
+// Inspect requests a part, triggers the cameras once the station is armed, and reads the part's slot. The part stands
+// still, so a request that expires is made once more.
 func (p *PLC) Inspect(ctx context.Context, serial string) (Outcome, error) {
-	p.number = max(p.number+1, 1)
-	request := make([]byte, 2*serialWords)
-	copy(request, serial)
-	if err := p.client.WriteRawBytes(0, binary.BigEndian.AppendUint16(request, p.number)); err != nil {
-		return Outcome{}, fmt.Errorf("request part %s: %w", serial, err)
+	armed, err := p.request(ctx, serial)
+	if err == nil && !armed {
+		armed, err = p.request(ctx, serial)
 	}
-	if _, err := p.await(ctx, inArmed, p.number); err != nil {
-		return Outcome{}, err
+	if err != nil || !armed {
+		return Outcome{At: time.Now()}, err
 	}
 	if err := p.trigger(ctx, serial); err != nil {
 		return Outcome{}, err
 	}
-	slot := inSlots + slotWords*int(p.number%slots)
-	in, err := p.await(ctx, slot, p.number)
-	return Outcome{Good: err == nil && in[slot+2] == flagOK, At: time.Now()}, err
+	in, err := p.await(ctx, "the verdict on "+serial, func(in []uint16) bool { return in[p.slot()] == p.number })
+	return Outcome{Good: err == nil && in[p.slot()+2] == flagOK, At: time.Now()}, err
 }
+
+// request makes the next request, and waits until it is armed or has expired.
+func (p *PLC) request(ctx context.Context, serial string) (armed bool, err error) {
+	p.number = max(p.number+1, 1)
+	request := make([]byte, 2*serialWords)
+	copy(request, serial)
+	if err := p.client.WriteRawBytes(0, binary.BigEndian.AppendUint16(request, p.number)); err != nil {
+		return false, fmt.Errorf("request part %s: %w", serial, err)
+	}
+	in, err := p.await(ctx, "the station to be armed for "+serial, func(in []uint16) bool {
+		return in[inArmed] == p.number || in[p.slot()] == p.number
+	})
+	return err == nil && in[inArmed] == p.number, err
+}
+
+// slot returns the first input register of the last request's slot.
+func (p *PLC) slot() int { return inSlots + slotWords*int(p.number%slots) }
 
 // AwaitAlarms waits until the alarm register has exactly these bits.
 func (p *PLC) AwaitAlarms(ctx context.Context, bits uint16) error {
-	_, err := p.await(ctx, inAlarms, bits)
+	_, err := p.await(ctx, fmt.Sprintf("the alarm bits %b", bits), func(in []uint16) bool { return in[inAlarms] == bits })
 	return err
 }
 
-// await returns all input registers as soon as one of them has a value.
-func (p *PLC) await(ctx context.Context, register int, want uint16) ([]uint16, error) {
+// await returns all input registers as soon as they meet a condition. what names it in an error.
+func (p *PLC) await(ctx context.Context, what string, done func(in []uint16) bool) ([]uint16, error) {
 	for {
 		in, err := p.client.ReadRegisters(0, inSlots+slots*slotWords, modbus.INPUT_REGISTER)
-		if err != nil || in[register] == want {
+		if err != nil || done(in) {
 			return in, err
 		}
 		select {
 		case <-time.After(scanPause):
 		case <-ctx.Done():
-			return nil, fmt.Errorf("input register %d is %d, not %d: %w", register, in[register], want, ctx.Err())
+			return nil, fmt.Errorf("wait for %s, with the input registers %v: %w", what, in[:inSlots], ctx.Err())
 		}
 	}
 }

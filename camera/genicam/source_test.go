@@ -271,9 +271,20 @@ func TestImageThatWaitedInTheCameraIsOld(t *testing.T) {
 	eventually(t, "Due at the end of the exposure", func() bool {
 		triggered := time.Now()
 		cam.Pulse()
-		after := image(t, src).Due.Sub(triggered)
-		return after >= 100*time.Millisecond && after < 590*time.Millisecond
+		shot := image(t, src)
+		after := shot.Due.Sub(triggered)
+		return after >= 100*time.Millisecond && after < 590*time.Millisecond && shot.Frame.Exposure == 100*time.Millisecond
 	})
+}
+
+func TestAFrameThatIsDatedByItsArrivalStatesNoExposure(t *testing.T) {
+	t.Parallel()
+	cam := gvtest.Start(t, gvtest.Config{})
+	src := open(t, cam, genicam.Config{Trigger: "Line1", IgnoreTimestamps: true})
+	cam.Pulse()
+	if got := image(t, src).Frame.Exposure; got != 0 {
+		t.Errorf("the frame states an exposure of %v", got)
+	}
 }
 
 func TestFrameLeftInTheCameraIsNoImage(t *testing.T) {
