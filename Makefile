@@ -61,8 +61,9 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 	@scripts/test-cameras.sh
 
 .PHONY: test-plc
-test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection and a killed node
+test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection and a killed node, and 300 simulated lines
 	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./cmd/assayd
+	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./plc -rapid.checks=300
 
 .PHONY: test-short
 test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreSQL or end-to-end tests

@@ -34,6 +34,9 @@ type request struct {
 	faultAt      time.Time
 }
 
+// expired reports whether the request was closed without being armed.
+func (r *request) expired() bool { return r.armed.IsZero() && !r.closed.IsZero() }
+
 // complete reports whether no further image is expected.
 func (r *request) complete() bool {
 	missing := 0
@@ -277,6 +280,10 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 			s.fail(neighbour, why, now)
 		}
 	}
+	if r.complete() && !im.exposed.IsZero() { // it does not prolong the pause; see stray
+		r.frames++
+		return r
+	}
 	r.frames++
 	s.received(im.asked, now)
 	return r
@@ -324,11 +331,15 @@ func (s *sequencer) stray(im image, why string, now time.Time) {
 			s.fail(r, why, now)
 		}
 	}
-	switch settled := now.Add(s.settle); {
+	// A sensor goes on triggering during a fault. Its images must not renew the fault for ever.
+	switch last, settled := s.last, now.Add(s.settle); {
 	case now.Before(s.quietUntil):
-		if settled.After(s.quietUntil) {
+		// Images with a known exposure need no pause: their time shows to which request they belong.
+		if im.exposed.IsZero() && settled.After(s.quietUntil) {
 			s.quietUntil = settled
 		}
+	case last != nil && last.expired() && last.made.Before(im.latest) && im.latest.Sub(last.made) < s.reach():
+		// It shows the part of that request, so the next part was not triggered early.
 	case s.open == nil && until.After(s.suspectUntil):
 		s.suspectUntil = until
 	}

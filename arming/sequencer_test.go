@@ -49,6 +49,8 @@ func TestSequences(t *testing.T) {
 		{"other serial", "t", "+A t=A +B t=A", "fault fault"},
 		{"controller does not wait", "t", "+A +B +C t 1s +D t", "fault expired expired good"},
 		{"free-running camera", "t", "t +A +B" + strings.Repeat(" t 500ms", 24), "fault expired"},
+		{"a sensor triggers the expired part", "t", "+A 10900ms +B 200ms t 2s +C t", "fault expired good"},
+		{"an exposure prolongs no pause", "t", "+A 10500ms !t 600ms +B !t", "fault good"},
 		{"withdrawn while waiting", "t", "+A +B -B t +C t", "good expired good"},
 		{"withdrawn while armed", "t", "+A -A 1s +B t", "fault good"},
 		{"its image may still come", "t", "+A -A +B t 1s", "fault expired"},
@@ -104,7 +106,7 @@ func play(views []string, script string) string {
 
 func (r *request) outcome() string {
 	switch {
-	case r.fault != "" && r.armed.IsZero():
+	case r.expired():
 		return "expired"
 	case r.fault != "":
 		return "fault"

@@ -119,7 +119,8 @@ func (s *Station) Withdraw(runID string) error {
 	if s.withdraw(func(r *request) bool { return r.runID == runID }) {
 		return nil
 	}
-	return fmt.Errorf("request %q of %s: %w: withdraw it at the node that made it", runID, s.name, inspection.ErrNotFound)
+	return fmt.Errorf("request %q of %s: %w: withdraw it at the node that made it",
+		runID, s.name, inspection.ErrNotFound)
 }
 
 // WithdrawSerial withdraws the newest request with a serial. It reports whether this process has made one.

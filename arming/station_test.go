@@ -352,7 +352,8 @@ func TestARequestThatAKillLeftOpenYieldsToTheNextInspection(t *testing.T) {
 		l.want(again(), pass)
 		page, err := l.ListParts(l.t.Context(), inspection.PartQuery{Serial: "A"})
 		if l.must(err); len(page.Parts) != 2 || !l.mayPass("A") {
-			l.t.Errorf("A has %d runs and passes: %t; want one run for each request, and a pass", len(page.Parts), l.mayPass("A"))
+			l.t.Errorf("A has %d runs and passes: %t; want one run for each request, and a pass",
+				len(page.Parts), l.mayPass("A"))
 		}
 	})
 }

@@ -78,7 +78,8 @@ func (p *PLC) slot() int { return inSlots + slotWords*int(p.number%slots) }
 
 // AwaitAlarms waits until the alarm register has exactly these bits.
 func (p *PLC) AwaitAlarms(ctx context.Context, bits uint16) error {
-	_, err := p.await(ctx, fmt.Sprintf("the alarm bits %b", bits), func(in []uint16) bool { return in[inAlarms] == bits })
+	what := fmt.Sprintf("the alarm bits %b", bits)
+	_, err := p.await(ctx, what, func(in []uint16) bool { return in[inAlarms] == bits })
 	return err
 }
 

@@ -27,9 +27,7 @@ func (s *Server) listenModbus() error {
 		return nil
 	}
 	for id, cfg := range s.cfg.Units {
-		u := &unit{server: s, station: cfg.Station, requests: map[*part]watchedRequest{}}
-		u.registers.format = cfg.Format
-		s.units[id] = u
+		s.units[id] = s.newUnit(cfg)
 	}
 	if err := s.listen(s.cfg.Modbus, s.serveModbus); err != nil {
 		return fmt.Errorf("serve Modbus: %w: change plc.modbus.listen; port 502 needs CAP_NET_BIND_SERVICE", err)
@@ -120,6 +118,12 @@ type unit struct {
 	wrote, heartbeat time.Time
 }
 
+func (s *Server) newUnit(cfg Unit) *unit {
+	u := &unit{server: s, station: cfg.Station, requests: map[*part]watchedRequest{}}
+	u.registers.format = cfg.Format
+	return u
+}
+
 // watchedRequest is the request of a slot. stop ends the updates of that slot.
 type watchedRequest struct {
 	*arming.Request
@@ -183,13 +187,14 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 // submit makes the request of a part. It is called under mu.
 func (u *unit) submit(p *part) (*arming.Request, error) {
 	ask := inspection.ArmRequest{Serial: p.serial, Number: p.number}
-	if inspection.ValidName("serial", ask.Serial) != nil { // the part still comes, and its image must not go to a neighbour
+	// The part still comes, and its image must not go to a neighbour.
+	if inspection.ValidName("serial", ask.Serial) != nil {
 		ask.Serial = ""
 	}
 	if !u.numbered {
 		// Where the store cannot tell, it counts as new: at worst that is a missed trigger.
 		if repeats, err := u.station.Repeats(u.server.ctx, ask); err == nil && repeats {
-			return nil, errors.New("it was made before the node started, and is not armed again: go on with the next number")
+			return nil, errors.New("it was made before the node started, and is not armed again: use the next number")
 		}
 	}
 	return u.station.Arm(ask)

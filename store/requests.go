@@ -19,7 +19,8 @@ func (t *tx) openRequest(it *item, now time.Time) error {
 		receivedAt(it.Received, now), int64(at.Latest), int64(at.Received.Add(r.Lifetime)))
 	if err == nil && r.Number != 0 {
 		_, err = t.exec(`INSERT INTO last_requests (line, station, number, serial) VALUES (?1, ?2, ?3, ?4)
-			ON CONFLICT (line, station) DO UPDATE SET number = ?3, serial = ?4`, r.Line, r.Station, int64(r.Number), r.Serial)
+			ON CONFLICT (line, station) DO UPDATE SET number = ?3, serial = ?4`,
+			r.Line, r.Station, int64(r.Number), r.Serial)
 	}
 	if err != nil {
 		return fmt.Errorf("write a request: %w", err)

@@ -1,0 +1,149 @@
+package plc
+
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var sideNames = [...]string{"top", "bottom"}
+
+// truePart is what really is the case with a part. The oracle reads nothing from the node but which of its images a
+// model has judged, and which decisions were accepted.
+type truePart struct {
+	serial string
+	sides  [len(sideNames)]trueSide
+	held   bool
+
+	first    inspection.ResultID // an image of its first run that a model judged whole
+	firstOf  []int               // the sides of that run
+	newest   *visit              // the last one that the node was told of, and could record
+	visits   int
+	lastSeen int // the cycle of its last visit
+	repaired bool
+	confused bool // another part was inspected under its serial
+}
+
+type trueSide struct {
+	flaw         flaw
+	everCalled   bool // a model has called a defect here
+	called       bool // since the last repair
+	judgedBad    bool // since the last repair
+	awaitsRetest bool // no image was taken since the last repair
+}
+
+// visit is one passage of a part through the station.
+type visit struct {
+	cycle
+	part      *truePart
+	sides     []int  // that face a camera
+	number    uint16 // under which the PLC reads its verdict
+	requested bool
+	life      int  // of the node that took its request; 0: none did
+	ownSerial bool // the request has the part's serial
+	images    int  // taken of this part, and not lost
+	judged    int  // of those, by a model
+	mustPass  bool // nothing speaks against it but mishaps
+}
+
+// whyNot returns why a part must not pass after a visit, or nothing.
+func (p *truePart) whyNot(v *visit) string {
+	switch {
+	case v == nil:
+		return "it was never requested"
+	case v.images < len(v.sides):
+		return "it was not inspected"
+	case p.held:
+		return "it is held"
+	}
+	for i, side := range p.sides {
+		switch {
+		case side.judgedBad:
+			return "an operator judged it bad"
+		case side.awaitsRetest:
+			return "it was not inspected since its repair"
+		case side.flaw == defect && (side.everCalled || slices.Contains(v.sides, i)):
+			return "it has a defect on its " + sideNames[i]
+		}
+	}
+	return ""
+}
+
+// shouldPass reports whether the rules let the part pass when it is inspected now.
+func (p *truePart) shouldPass(of product) bool {
+	if p.held || p.confused || p.repaired && of == oneSidePerRun { // the repaired side may not have passed yet
+		return false
+	}
+	return !slices.ContainsFunc(p.sides[:], func(s trueSide) bool { return s.flaw != noFlaw || s.needsRepair() })
+}
+
+// noteJudged follows a model's verdict that the node has recorded under the part's serial.
+func (v *visit) noteJudged(id inspection.ResultID, side int, verdict inspection.Verdict) {
+	p := v.part
+	v.judged++
+	if verdict == inspection.Fail {
+		p.sides[side].called = true
+		p.sides[side].everCalled = true
+	}
+	if p.first == "" && v.judged == len(v.sides) {
+		p.first = id
+		p.firstOf = v.sides
+	}
+}
+
+func (s trueSide) needsRepair() bool { return s.called || s.judgedBad }
+
+// look returns the model's verdict on an image of a side.
+func (s trueSide) look(lucky bool) inspection.Verdict {
+	if s.flaw == falseCall || s.flaw == defect && !(lucky && s.called) {
+		return inspection.Fail
+	}
+	return inspection.Pass
+}
+
+// noteRepair follows a repair that the node has accepted.
+func (p *truePart) noteRepair(succeeds bool) {
+	p.repaired = true
+	for i := range p.sides {
+		side := &p.sides[i]
+		if !side.needsRepair() {
+			continue
+		}
+		side.awaitsRetest = side.flaw == defect || side.judgedBad // an operator may have ended a false call
+		side.called = false
+		side.judgedBad = false
+		if succeeds {
+			side.flaw = noFlaw
+		}
+	}
+}
+
+// decision returns what an operator who looks at the part says of its first run, if anything.
+func (p *truePart) decision() (_ inspection.DispositionKind, decides bool) {
+	if p.repaired {
+		return "", false
+	}
+	for _, i := range p.firstOf {
+		switch p.sides[i].flaw {
+		case hiddenDefect:
+			return inspection.JudgedBad, true
+		case defect:
+			return "", false
+		case noFlaw, falseCall:
+		}
+	}
+	return inspection.JudgedGood, true
+}
+
+// noteDecision follows a decision on the first run that the node has accepted.
+func (p *truePart) noteDecision(kind inspection.DispositionKind) {
+	p.held = kind == inspection.Inconclusive
+	for _, i := range p.firstOf {
+		side := &p.sides[i]
+		side.judgedBad = kind == inspection.JudgedBad
+		if kind == inspection.JudgedGood && side.flaw == falseCall && p.visits == 1 {
+			side.flaw = noFlaw
+			side.called = false
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package plc
+
+import (
+	"flag"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// The station simulation runs a belt that does not wait past the real registers, arming and store, in virtual time.
+// This file has the scenarios and the properties. The belt, the oracle and the node each have a file beside it.
+
+// mishap is what goes wrong in one cycle.
+type mishap string
+
+const (
+	noMishap      mishap = ""
+	missedTrigger mishap = "missed trigger"
+	missedView    mishap = "one view is missed"
+	doubleTrigger mishap = "double trigger"
+	falseTrigger  mishap = "false trigger" // on an empty belt, in which the model finds no defect
+	lostImage     mishap = "the camera loses the image"
+	stalledCamera mishap = "the camera's link stalls"
+	noWait        mishap = "the PLC does not wait for armed"
+	earlyRequest  mishap = "the PLC makes the next request before this trigger"
+	noRequest     mishap = "the PLC makes no request"
+	staleSerial   mishap = "the PLC still holds the last serial"
+	staleNumber   mishap = "the PLC repeats its number"
+	killedNode    mishap = "the node is killed"
+	fullDisk      mishap = "the disk is full"
+)
+
+var allMishaps = []mishap{
+	missedTrigger, missedView, doubleTrigger, falseTrigger, lostImage, stalledCamera,
+	noWait, earlyRequest, noRequest, staleSerial, staleNumber, killedNode, fullDisk,
+}
+
+// product says which sides of a part one run shows.
+type product string
+
+const (
+	oneSided      product = "one side"
+	bothSides     product = "both sides in one run"
+	oneSidePerRun product = "one side per run"
+)
+
+// flaw is what a new part has.
+type flaw string
+
+const (
+	noFlaw       flaw = ""
+	defect       flaw = "defect"
+	hiddenDefect flaw = "a defect that only an operator sees"
+	falseCall    flaw = "dust"
+)
+
+// action is what a person does with a part that has left the station.
+type action string
+
+const (
+	noAction     action = ""
+	repair       action = "repair"
+	failedRepair action = "a repair that leaves the defect"
+	inspect      action = "an operator decides"
+	hold         action = "an operator holds it"
+)
+
+// cycle is one position of the belt. Times are in ticks.
+type cycle struct {
+	Again   int  // 0: a new part; else it selects an earlier one
+	Flaw    flaw // of a new part
+	Side    int  // of that flaw, and the one that faces the camera where a run shows only one
+	Lucky   bool // the model overlooks a defect that it has called before
+	Latency int  // from the trigger until the image arrives
+
+	Mishap        mishap
+	Begin, Length int // of an outage
+
+	Action action
+	Target int // selects its part
+}
+
+type scenario struct {
+	CycleTime time.Duration
+	Tuned     bool // the timeouts are set for the cycle time; else as the defaults are for one of 2 s
+	Product   product
+	Files     bool // the camera uploads files, and states no exposure
+	Sensor    bool // a sensor triggers the camera, whether the station is armed or not
+	Withdraws bool // the PLC withdraws the request of a part that goes by unarmed
+	Cyclic    bool // the PLC writes its registers again and again
+	Cycles    []cycle
+}
+
+// scenarios draws lines that each have only some of the given mishaps, so that these meet often.
+func scenarios(mishaps []mishap) *rapid.Generator[scenario] {
+	return rapid.Custom(func(t *rapid.T) scenario {
+		milliseconds := rapid.SampledFrom([]int{300, 500, 1000, 1700, 2000, 2500, 10_000}).Draw(t, "cycle time")
+		s := scenario{
+			CycleTime: time.Duration(milliseconds) * time.Millisecond,
+			Tuned:     rapid.Bool().Draw(t, "tuned"),
+			Product:   rapid.SampledFrom([]product{oneSided, bothSides, oneSidePerRun}).Draw(t, "product"),
+			Files:     rapid.Bool().Draw(t, "files"),
+			Withdraws: rapid.Bool().Draw(t, "withdraws"),
+			Cyclic:    rapid.Bool().Draw(t, "cyclic"),
+		}
+		// The guide says that a node cannot protect a line that neither waits for armed nor states exposures.
+		s.Sensor = !s.Files && rapid.Bool().Draw(t, "sensor")
+		choice := rapid.SliceOfN(rapid.SampledFrom(mishaps), 1, 4).Draw(t, "mishaps")
+		oneIn := rapid.SampledFrom([]int{8, 4, 2}).Draw(t, "mishap in one of")
+		length := min(24, int(2*time.Minute/s.CycleTime)) // slots are checked twice a second, which takes real time
+		s.Cycles = rapid.SliceOfN(cycles(choice, oneIn), length, length).Draw(t, "cycles")
+		return s
+	})
+}
+
+func cycles(mishaps []mishap, oneIn int) *rapid.Generator[cycle] {
+	return rapid.Custom(func(t *rapid.T) cycle {
+		c := cycle{
+			Again:   max(0, rapid.IntRange(-4, 4).Draw(t, "again")),
+			Flaw:    rapid.SampledFrom([]flaw{noFlaw, defect, noFlaw, hiddenDefect, falseCall}).Draw(t, "flaw"),
+			Side:    rapid.IntRange(0, 1).Draw(t, "side"),
+			Lucky:   rapid.Bool().Draw(t, "lucky"),
+			Latency: rapid.IntRange(1, maxLatency).Draw(t, "latency"),
+			Action:  rapid.SampledFrom([]action{noAction, repair, inspect, failedRepair, hold}).Draw(t, "action"),
+			Target:  rapid.IntRange(0, 3).Draw(t, "target"),
+		}
+		if rapid.IntRange(1, oneIn).Draw(t, "mishap") == oneIn {
+			c.Mishap = rapid.SampledFrom(mishaps).Draw(t, "kind")
+			c.Begin = rapid.IntRange(0, ticksPerCycle-1).Draw(t, "begin")
+			c.Length = rapid.IntRange(1, 3*ticksPerCycle/2).Draw(t, "length")
+		}
+		return c
+	})
+}
+
+// simulate runs a scenario on a node that lacks a rule, or none.
+func simulate(t *testing.T, s scenario, without rule) (result outcome) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBelt(t, s, without)
+		defer b.node.kill()
+		b.run()
+		result = b.outcome
+	})
+	return result
+}
+
+func TestStationSimulation(t *testing.T) {
+	// A scenario takes most of a second, so there are few unless -rapid.checks asks for another number.
+	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
+		must(t, checks.Value.Set("25"))
+		defer func() { must(t, checks.Value.Set(checks.DefValue)) }()
+	}
+	var passed, rejected int
+	rapid.Check(t, func(rt *rapid.T) {
+		s := scenarios(allMishaps).Draw(rt, "scenario")
+		result := simulate(t, s, allRules)
+		if problem := result.falseYes + result.needlessReject; problem != "" {
+			s.Cycles = nil // the log shows them
+			rt.Fatalf("%s\n%+v\n%s", problem, s, result.log)
+		}
+		passed += result.passed
+		rejected += result.rejected
+	})
+	t.Logf("%d parts passed the gate, and %d were rejected", passed, rejected)
+}
+
+func TestStationSimulationFindsAFalseYesWithoutARule(t *testing.T) {
+	const tries = 100
+	for without, cause := range map[rule]mishap{
+		requestIsRecorded: killedNode,
+		faultIsRecorded:   falseTrigger,
+		exposureIsChecked: missedTrigger,
+		repairIsRequired:  staleSerial,
+	} {
+		t.Run(string(without), func(t *testing.T) {
+			for seed := range tries {
+				s := scenarios([]mishap{cause}).Example(seed)
+				s.CycleTime = 2 * time.Second
+				s.Tuned = false
+				s.Files = false
+				s.Sensor = without == exposureIsChecked
+				if result := simulate(t, s, without); result.falseYes != "" {
+					t.Logf("scenario %d: %s", seed+1, result.falseYes)
+					return
+				}
+			}
+			t.Errorf("no false yes in %d scenarios", tries)
+		})
+	}
+}
