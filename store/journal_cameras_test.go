@@ -38,6 +38,9 @@ func (c *namesake) measure(v inspection.Verdict) {
 func (c *namesake) passesWhenMeasured() {
 	c.node.t.Helper()
 	c.node.eventually("a new measurement passes", func() error {
+		if _, err := c.node.store.Repair(background, inspection.Repair{Serial: "SN", By: "Li"}); err != nil {
+			return err
+		}
 		if c.measure(good); c.node.ask("A", "SN") != yes {
 			return fmt.Errorf("got %q", c.node.ask("A", "SN"))
 		}
@@ -62,6 +65,8 @@ func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 	second.measure(bad)
 	b.awaitHeartbeat()
 	until(t, "both nodes warn", func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 })
+	repair(t, a.store, "SN") // only the conflict keeps the next image from clearing the defect
+	a.awaitHeartbeat()
 	first.measure(good)
 	a.answers("A", "SN", "FAIL")
 

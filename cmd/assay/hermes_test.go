@@ -129,7 +129,10 @@ func TestHermesMachineWithARealNode(t *testing.T) {
 	out, errs, _ := assay(t, nil, "hermes", "remove", state)
 	contains(t, out+errs, unlabelled.BoardID()+" is removed")
 
-	feed(panel) // repaired
+	if _, errs, status := assay(t, nil, "--addr", n.GRPC, "parts", "repair", "P-1", "--by", "Li"); status != 0 {
+		t.Fatal(errs)
+	}
+	feed(panel)
 	take("P-1", hermes.Good, 1, 1)
 	moves, _ := os.ReadFile(belt + ".log")
 	contains(t, strings.Join(strings.Fields(string(moves)), " "), "in out in out in in out")
