@@ -69,11 +69,6 @@ test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection
 test-short: ## The quick tests, two to three minutes: no lint, browser, PostgreSQL or end-to-end tests
 	@scripts/test.sh short
 
-.PHONY: test-learn
-test-learn: setup ## Two nodes learn with learn: auto, share the version, and pause after a rollback; 1 minute
-	@scripts/setup.sh postgres
-	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -timeout=60m -v -run Cluster ./learn
-
 .PHONY: test-callers
 test-callers: setup ## Call each route at its maximum beside a line with a budget of 1 s; needs an idle machine
 	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run BesideALineWithADeadline ./node

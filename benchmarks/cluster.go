@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -74,20 +73,26 @@ func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*
 	}, err
 }
 
+// writeClusterRecipes writes a node's recipes. stayRecipe differs from node to node, so no other node takes its frames.
+func writeClusterRecipes(dir string, node int) error {
+	const text = "name: %s\nmodel: %s\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n" +
+		"classes:\n  \"*\": {ignore: true}\n%s"
+	err := os.MkdirAll(dir, 0o750)
+	for name, comment := range map[string]string{clusterModel: "", stayRecipe: fmt.Sprintf("# node %d\n", node)} {
+		recipe := fmt.Appendf(nil, text, name, clusterModel, reportAt, comment)
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".yaml"), recipe, 0o600))
+	}
+	return err
+}
+
 func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps []time.Duration) (nodes []*child, err error) {
 	dir := filepath.Join(s.Dir, s.id)
-	recipes := filepath.Join(dir, "recipes")
-	if err := os.MkdirAll(recipes, 0o750); err != nil {
-		return nil, err
-	}
-	for name, more := range map[string]string{clusterModel: "", stayRecipe: "image: {refuse_repeated: true}\n"} {
-		text := fmt.Sprintf("name: %s\nmodel: %s\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n%sclasses:\n  \"*\": {ignore: true}\n", name, clusterModel, reportAt, more)
-		if err := os.WriteFile(filepath.Join(recipes, name+".yaml"), []byte(text), 0o600); err != nil {
-			return nil, err
-		}
-	}
 	join := ""
 	for i, nap := range naps {
+		recipes := filepath.Join(dir, fmt.Sprint("recipes-", i))
+		if err := writeClusterRecipes(recipes, i); err != nil {
+			return nodes, err
+		}
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return nodes, err
@@ -128,15 +133,8 @@ func (s *suite) startNodes(ctx context.Context, database *pgserver.Server, naps 
 	return nodes, nil
 }
 
-// napOptions has new images at each call: stayRecipe refuses one that ended the camera's measurement before.
 func napOptions() load.Options {
-	pictures := paintedFrames(128, 3)
-	for i, p := range pictures {
-		pixels := p.Image.Data.Bytes()
-		copy(pixels, strconv.FormatInt(time.Now().UnixNano(), 36))
-		pictures[i] = rawFrame(pixels, 128, 128, 3)
-	}
-	return load.Options{Pictures: pictures, Margin: time.Millisecond}
+	return load.Options{Pictures: paintedFrames(128, 3), Margin: time.Millisecond}
 }
 
 // oneDoor: four nodes whose frames all enter at one, beside four times what one judges.

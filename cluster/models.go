@@ -45,16 +45,6 @@ func (p *Peers) Versions(ctx context.Context, model string) map[string][]inspect
 	return all
 }
 
-// Judging names the other nodes on which a recipe judges with a model.
-func (p *Peers) Judging(ctx context.Context, model string) (nodes []string) {
-	for node, recipes := range p.Judged(ctx) {
-		if slices.ContainsFunc(recipes, func(j Judged) bool { return j.Ready && j.Model.Name == model }) {
-			nodes = append(nodes, node)
-		}
-	}
-	return nodes
-}
-
 // CopyModel sends a version's files, by path, to another node. It activates nothing. The error wraps ErrRefused.
 func (p *Peers) CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error {
 	if err := p.copyModel(ctx, node, ref, files); err != nil {

@@ -37,3 +37,19 @@ func TestCameraFrozenBeforeTheStartIsDetected(t *testing.T) {
 		}
 	})
 }
+
+func TestAFallbackSaysThatItsImageIsRepeated(t *testing.T) {
+	engine := &scripted{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) {
+		return 0, inspection.Judgement{}, inspection.ErrOverloaded
+	}}
+	onBench(t, engine, func(*Config, *memStore) {}, func(t *testing.T, b *bench) {
+		reviewing := board
+		reviewing.Fallback = inspection.Review
+		job := newJob(1, "a")
+		job.Recipe = &reviewing
+		job.Repeated = true
+		if a := b.inspect(t, job); a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonRepeatedImage {
+			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effect.Reason, inspection.ReasonRepeatedImage)
+		}
+	})
+}

@@ -22,6 +22,12 @@ func (d *Desk) judge(f *inFlight) (j inspection.Judgement, late <-chan struct{})
 	received := time.Since(f.job.Received)
 	d.m.receiveTime.Observe(received.Seconds())
 	defer func() {
+		if f.job.Repeated && j.Source == inspection.SourceFallback {
+			// A fallback of REVIEW would ask an operator to decide on the image of an earlier part.
+			j.Verdict = inspection.Strictest(j.Verdict, inspection.Undetermined)
+			j.Reason = inspection.ReasonRepeatedImage
+			j.Detail = "the image equals the camera's previous frame; " + j.Detail
+		}
 		j.Role = inspection.RolePrimary
 		if j.Timings.Receive == 0 {
 			j.Timings.Receive = received
@@ -79,13 +85,15 @@ func (d *Desk) startInspect(f *inFlight, deadline time.Time) <-chan struct{} {
 	f.engineDone = answered
 	go func() {
 		defer close(answered)
-		f.engineReply.err = inspection.Guard(func() (err error) {
+		f.engineReply.err = inspection.Guard(func() error {
 			job := f.job
 			job.Deadline, job.Frame.Image.Data = deadline, f.image
-			if job.Recipe.Image.RefuseRepeated {
-				if job.Repeated, err = d.baseline.Observe(d.judging, job.Frame.Key, f.xxh128); err != nil {
+			if job.RefusesRepeats() {
+				repeated, err := d.baseline.Observe(d.judging, job.Frame.Key, f.xxh128)
+				if err != nil {
 					return err
 				}
+				job.Repeated = job.Repeated || repeated
 			}
 			f.engineReply = d.inspect(job)
 			return f.engineReply.err

@@ -106,9 +106,6 @@ recipes:
   dir: ""
   # How often the directory is scanned for changes. 0: only at start.
   scan_every: 2s
-  # How often recipes with learn: auto are checked for new operator decisions. Set the same value on all nodes.
-  # 0: never.
-  learn_every: 15m0s
 
 # Inference threads, queueing and batching.
 inference:

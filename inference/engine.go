@@ -16,7 +16,6 @@ import (
 	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -50,8 +49,6 @@ type Engine struct {
 	metrics *metrics
 	batcher *Batcher
 	threads []*thread
-	repeats *frozen.History
-	prints  *imaging.Fingerprinter
 	limits  imaging.Limits
 	gate    *gate
 
@@ -81,7 +78,7 @@ func New(config Config, rt Runtime, repo *models.Repository, node string, log *s
 	config = config.orDefault()
 	e := &Engine{
 		node: node, runtime: rt, models: repo, log: log, metrics: newMetrics(reg), limits: config.Image, planning: config.Planning,
-		repeats: frozen.NewHistory(), prints: imaging.NewFingerprinter(), gate: newGate(config.Threads, config.Queue),
+		gate:      newGate(config.Threads, config.Queue),
 		instances: map[pair]*instance{}, loaded: map[string]*loaded{}, states: map[string]*Status{},
 	}
 	var err error
@@ -134,7 +131,6 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		return inspection.Judgement{}, err
 	}
 	s := newSample(e, in, &job.Frame, templates)
-	s.repeated = job.Repeated
 	order := orderOf(&job)
 	if len(grid.Tiles) > 1 {
 		err = e.doTiles(ctx, order, s, grid)
@@ -150,6 +146,7 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		return inspection.Judgement{}, err
 	}
 	facts := s.facts // a copy: a judgement lives longer than the sample, which holds the frame
+	facts.Repeated = job.Repeated
 	ruling := job.Recipe.Judge(inspection.Observation{
 		Completed: true, View: job.Frame.View, Facts: &facts, Compared: in.compares, Unlike: s.unlike, Candidates: s.answer.Candidates, OnePerPlace: in.model.onePer, Unlisted: s.answer.Unlisted, Heatmap: heatmap,
 		Lighting: s.lighting, Distributions: s.distributions,

@@ -208,34 +208,6 @@ func TestEngineAlignsTheTemplate(t *testing.T) {
 	}
 }
 
-func TestEngineKnowsARepeatedPicture(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	e := newEngine(t, newORT(t), quickModels(t))
-	r := pairRecipe(t)
-	r.Image.RefuseRepeated = true
-	job := ready(t, e, r)
-	picture := asJPEG(t, board(false))
-	for _, c := range []struct {
-		name string
-		seq  uint64
-		data []byte
-		want bool
-	}{
-		{"first", 1, picture, false},
-		{"first, delivered again", 1, picture, false},
-		{"second, the same pixels", 2, picture, true},
-		{"second, delivered again", 2, picture, true},
-		{"third", 3, asJPEG(t, moved(board(false), 1, 0)), false},
-	} {
-		j, err := e.Inspect(context.Background(), job(jobOf(c.seq, c.data)))
-		if err != nil || j.Facts.Repeated != c.want || (j.Verdict == inspection.Pass) == c.want {
-			t.Errorf("%s: got %s, repeated %v, %v; want repeated %v", c.name, j.Verdict, j.Facts.Repeated, err, c.want)
-		}
-	}
-}
-
 func TestEngineRefusesWhatItCannotJudge(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")

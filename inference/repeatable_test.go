@@ -101,6 +101,7 @@ func optionJobs(t *testing.T, e *inference.Engine, model string) map[string]insp
 			r.Reference.Align = inspection.AlignTranslation
 			r.Reference.MaxShiftPx = 40
 			r.Image = inspection.ImageLimits{MinMean: &low, MaxMean: &high, MinContrast: &low, MinSharpness: &low}
+			r.Image.RefuseRepeated = true
 			r.PxPerMM = map[string]float64{"*": 48}
 			r.Regions = []inspection.Region{{Exclude: true, Polygon: []inspection.Point{{}, {X: 99}, {Y: 99}}}}
 			r.MinIgnoredScore = 0.5

@@ -14,10 +14,8 @@ import (
 type sample struct {
 	engine    *Engine
 	in        *instance
-	templates []*imaging.Template // one for each input; nil where nothing is compared
-	key       inspection.FrameKey
+	templates []*imaging.Template  // one for each input; nil where nothing is compared
 	image     inspection.Image     // holds a reference to its bytes
-	repeated  bool                 // as Job.Repeated
 	since     time.Time            // when it was queued
 	filled    time.Time            // when its slot was full
 	place     inspection.Placement // in the first input, which is the one that boxes refer to
@@ -36,7 +34,7 @@ var _ Task = (*sample)(nil)
 
 // newSample makes the sample of a frame, with references to its bytes and to in that Release gives back.
 func newSample(e *Engine, in *instance, f *inspection.Frame, templates []*imaging.Template) *sample {
-	s := &sample{engine: e, in: in, key: f.Key, image: f.Image, templates: templates, since: time.Now()}
+	s := &sample{engine: e, in: in, image: f.Image, templates: templates, since: time.Now()}
 	s.image.Data.Ref()
 	return s
 }
@@ -99,9 +97,6 @@ func (s *sample) decode(t *thread) error {
 	}
 	if trained := s.in.model.lighting; trained.Stated() {
 		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
-	}
-	if s.in.recipe.Image.RefuseRepeated {
-		s.facts.Repeated = s.engine.repeats.Observe(s.key, s.engine.prints.Of(p)) || s.repeated
 	}
 	return nil
 }

@@ -30,8 +30,14 @@ type Job struct {
 	Received   time.Time // monotonic: when the last byte arrived
 	Deadline   time.Time // monotonic: when the verdict must be out; zero means never
 	OrderDoubt string    // why its recipe may contradict the job order; if set, the frame is not judged
-	Repeated   bool      // the camera froze before this node started, see frozen.Baseline
+	Repeated   bool      // the image equals the camera's previous one, see package frozen
 	ArmDoubt   string    // why the frame may show another part than the armed one; if set, it is not judged
+}
+
+// RefusesRepeats reports whether the frame must differ from its camera's previous one. Simulated frames need not: they
+// make no part, and evaluations and load tests reuse images.
+func (j *Job) RefusesRepeats() bool {
+	return j.Recipe != nil && j.Recipe.Image.RefuseRepeated && !j.Frame.Simulated
 }
 
 // Inspector judges a frame. The engine, the router and a peer implement it and may wrap each other. Inspect returns a

@@ -129,7 +129,7 @@ func (c *evaluation) checkImageFacts(f *ImageFacts) {
 	}
 	l := c.recipe.Image
 	if l.RefuseRepeated && f.Repeated {
-		c.refuse(ReasonRepeatedImage, "the image equals the camera's previous frame")
+		c.refuse(ReasonRepeatedImage, "the image equals the camera's previous frame: check whether the camera is frozen")
 	}
 	c.atLeast("mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {

@@ -10,12 +10,10 @@ type Product struct {
 	Model   ModelRef // the active version
 	Recipes []string // that follow the active version
 	Images  int      // training images
-	Auto    bool     // every recipe says learn: auto
 	// NewGood and NewDefective count decided frames that the active version was neither trained nor compared on.
 	NewGood, NewDefective int
 	Retracted             int             // training images whose decision no longer stands
 	Proposal              *LearningReport // a version that waits for activation; nil: none
-	LastAuto              string          // why automatic learning activated nothing the last time
 }
 
 // LearningOutcome says whether learning made a version, or why not.
@@ -79,6 +77,7 @@ type NewProduct struct {
 	Ignore         []Box      // px of the frame
 	DryRun         bool       // only screen the images
 	AcceptWarnings bool
+	AcceptHidden   bool   // Ignore may hide most of the images, see TaughtProduct.Hidden
 	By, Peer       string // who asks, and from which address
 }
 
@@ -118,6 +117,8 @@ type TaughtProduct struct {
 	Recipe string          // its YAML
 	Images []ScreenedImage // in the order of the request
 	Notes  []string        // what is left to do
+	// Hidden is the share, 0..1, of the images that the regions hide, if that needs NewProduct.AcceptHidden; else 0.
+	Hidden float64
 }
 
 // Excludes reports whether the recipe takes only frames of one size, and calls nothing within a box in any view.

@@ -34,7 +34,6 @@ type Recipe struct {
 	Budget      time.Duration // from receipt to verdict, when the frame states none
 	Fallback    Verdict       // FAIL, REVIEW or UNDETERMINED: the answer when nobody judged in time
 	Keep        KeepPolicy
-	AutoLearn   bool // a better version of its taught model is activated without a person
 }
 
 // Ref returns the reference that a judgement carries.

@@ -69,7 +69,18 @@ type ClassScores struct {
 	Parts    []ScoredPart // newest first
 	Current  ThresholdOutcome
 	Proposal *ThresholdOutcome // nil: there are too few operator decisions
+	// WeakestConfirmed may be older than Parts, or scored by an earlier version of the model. nil: there is none.
+	WeakestConfirmed *ConfirmedDefect
 }
+
+// ConfirmedDefect is a defect that an operator found, and that the current thresholds call.
+type ConfirmedDefect struct {
+	Result ResultID
+	Score  float64
+}
+
+// CalledBy reports whether thresholds would call the defect.
+func (d ConfirmedDefect) CalledBy(t Thresholds) bool { return reaches(d.Score, t.ReviewAt) }
 
 // ScoreReport shows how the last parts of a recipe scored.
 type ScoreReport struct {
@@ -94,6 +105,8 @@ type ThresholdChange struct {
 	By, Reason  string
 	At          time.Time
 	DryRun      bool // check everything and write nothing
+	// AcceptMissed lets review_at rise above ClassScores.WeakestConfirmed.
+	AcceptMissed bool
 }
 
 // ThresholdsSaved is the outcome of a valid ThresholdChange.

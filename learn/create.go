@@ -24,6 +24,9 @@ const (
 	maxRegions    = 32
 	maxNameLength = 64
 	inForceWait   = 5 * time.Minute
+	// maxHidden is the share of the images that regions may hide without an override. More is usually a slip of the
+	// hand, or a box around the part that was meant to be inspected.
+	maxHidden = 0.5
 )
 
 // CanCreate says why no product can be created on this node, or returns nil.
@@ -52,9 +55,16 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	if err != nil {
 		return out, err
 	}
-	out.Images, out.Recipe = trained.Screened, teach.RecipeText(req.Name, trained.FrameSizes, req.Ignore)
+	out.Images, out.Recipe = trained.Screened, teach.RecipeText(req.Name, trained.Limits, req.Ignore)
+	if trained.Hidden > maxHidden {
+		out.Hidden = trained.Hidden
+	}
 	if _, err := recipe.Parse("the new recipe", []byte(out.Recipe), nil); err != nil || req.DryRun {
 		return out, err
+	}
+	if out.Hidden > 0 && !req.AcceptHidden {
+		return out, refusal("the regions to ignore hide %.0f %% of what the images show, and no defect is found there: "+
+			"mark only what differs from part to part, or set accept_hidden", 100*out.Hidden)
 	}
 	if found := warnings(out.Images); found != "" && !req.AcceptWarnings {
 		return out, refusal("%s: leave these images out, or set accept_warnings", found)
@@ -191,9 +201,12 @@ func (s *Service) publish(ctx context.Context, req inspection.NewProduct, t work
 	if err != nil {
 		return ref, err
 	}
+	reason := fmt.Sprintf("new product, taught from %d images", len(t.Training.Images))
+	if t.Hidden > maxHidden {
+		reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*t.Hidden)
+	}
 	if _, _, err := s.deps.Catalog.Activate(context.WithoutCancel(ctx), inspection.Activation{
-		Model: ref.Name, To: ref.Version, By: req.By, Peer: req.Peer,
-		Reason: fmt.Sprintf("new product, taught from %d images", len(t.Training.Images)),
+		Model: ref.Name, To: ref.Version, By: req.By, Peer: req.Peer, Reason: reason,
 	}); err != nil {
 		return ref, err
 	}

@@ -104,12 +104,16 @@ func (l line) create(files [][]byte, fields ...string) (*assayv1.CreateProductRe
 }
 
 func (l line) inspect(number int, kind parts.Defect) *inspection.Answer {
+	return l.send(parts.Serial(number), must(parts.JPEG(number, kind)))
+}
+
+func (l line) send(serial string, jpegFile []byte) *inspection.Answer {
 	cfg, ctx := camera.DefaultStream(), l.t.Context()
 	cfg.Addrs, cfg.Line, cfg.Station, cfg.Camera, cfg.Recipe = []string{l.GRPCAddr()}, "l", "s", l.Config.Node.Name, "cover"
 	stream := must(camera.NewStream(cfg, nil))
 	defer func() { check(stream.Close(ctx)) }()
-	f := inspection.Frame{Serial: parts.Serial(number), Budget: 10 * time.Minute}
-	f.Image = inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, must(parts.JPEG(number, kind)))}
+	f := inspection.Frame{Serial: serial, Budget: 10 * time.Minute}
+	f.Image = inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, jpegFile)}
 	return must(must(stream.Send(ctx, f)).Settled(ctx)).Answer
 }
 
@@ -139,19 +143,6 @@ func (l line) product() *assayv1.Product {
 		return all[0]
 	}
 	return nil
-}
-
-// until waits for a text in the product's JSON, spaces apart.
-func (l line) until(text string) {
-	l.t.Helper()
-	nodetest.Until(l.t, text, func() error {
-		got := string(must(protojson.Marshal(l.product())))
-		if !strings.Contains(strings.ReplaceAll(got, " ", ""), strings.ReplaceAll(text, " ", "")) {
-			<-time.After(200 * time.Millisecond) // training gets only the CPU time that polling leaves
-			return errors.New(got)
-		}
-		return nil
-	})
 }
 
 var learnCover = &assayv1.LearnRequest{Name: "cover", By: "eve"}

@@ -5,6 +5,8 @@ package learn_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"image"
 	"image/jpeg"
 	"math"
 	"os"
@@ -12,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"golang.org/x/image/draw"
 
 	"github.com/assay-vision/assay/camera/synthetic/parts"
 	"github.com/assay-vision/assay/inspection"
@@ -26,8 +30,8 @@ import (
 func (l line) recipeFile() string { return filepath.Join(l.Config.Recipes.Dir, "cover.yaml") }
 
 // teach creates the product with a threshold that lies well between good covers and all others, and returns its recipe.
-func (l line) teach(more string) []byte {
-	text := strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1) + more
+func (l line) teach() []byte {
+	text := strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1)
 	l.Restart(func(*node.Config) { check(os.WriteFile(l.recipeFile(), []byte(text), 0o600)) })
 	l.WaitReady()
 	return []byte(text)
@@ -40,7 +44,7 @@ func (l line) training(version string) models.Training {
 
 func TestAProposalFollowsTheDecisions(t *testing.T) {
 	l := startLine(t, nil)
-	l.teach("")
+	l.teach()
 	learned := l.decide(100, parts.Stamped, "judged_good")
 	l.learn("too_few")
 	l.decide(101, parts.Stamped, "judged_good")
@@ -75,9 +79,68 @@ func TestAProposalFollowsTheDecisions(t *testing.T) {
 	l.learn("too_few")
 
 	l.withdraw(learned, "not not first")
+	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
 	l.learn("corrected")
 	if slices.ContainsFunc(l.training("3").Images, func(im models.TrainingImage) bool { return string(im.Result) == learned }) {
 		t.Error("version 3 still has the image whose decision was withdrawn")
+	}
+	check(l.activate("3"))
+	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(105))
+}
+
+// waitForWarning waits until one warning of the node's status has all the texts.
+func (l line) waitForWarning(texts ...string) {
+	l.t.Helper()
+	nodetest.Until(l.t, "the status warns", func() error {
+		warnings := l.Readiness().Warnings
+		for _, warning := range warnings {
+			if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(warning, text) }) {
+				l.t.Log(warning)
+				return nil
+			}
+		}
+		return fmt.Errorf("got %q, want %q", warnings, texts)
+	})
+}
+
+func TestATaughtRecipeRefusesASickCamera(t *testing.T) {
+	l := startLine(t, nil)
+	l.teach()
+	var blurred bytes.Buffer
+	cover := must(parts.Draw(101, parts.Good))
+	small := image.NewNRGBA(image.Rectangle{Max: cover.Rect.Max.Div(8)})
+	draw.BiLinear.Scale(small, small.Rect, cover, cover.Rect, draw.Src, nil)
+	draw.BiLinear.Scale(cover, cover.Rect, small, small.Rect, draw.Src, nil)
+	check(jpeg.Encode(&blurred, cover, &jpeg.Options{Quality: 92}))
+	good := must(parts.JPEG(100, parts.Good))
+	stamped := slices.Concat(good[:2], []byte("\xff\xfe\x00\x0709:30"), good[2:]) // a comment
+	for _, c := range []struct {
+		name  string
+		image []byte
+		want  inspection.Reason
+	}{
+		{"a good cover", good, inspection.ReasonNone},
+		{"the same bytes", good, inspection.ReasonRepeatedImage},
+		{"the same with a time stamp", stamped, inspection.ReasonRepeatedImage},
+		{"out of focus", blurred.Bytes(), inspection.ReasonImageLimits},
+		{"the next good cover", must(parts.JPEG(102, parts.Good)), inspection.ReasonNone},
+	} {
+		if a := l.send(c.name, c.image); a.Judgement.Reason != c.want || (a.Verdict == inspection.Pass) != (c.want == "") {
+			t.Errorf("%s: got %s %s (%s), want the reason %q", c.name, a.Verdict, a.Judgement.Reason, a.Judgement.Detail, c.want)
+		}
+	}
+}
+
+func TestRegionsThatHideThePartNeedAnOverride(t *testing.T) {
+	l := startLine(t, nil)
+	covers := goodCovers(3)
+	_, err := l.create(covers, "ignore=0,0,480,240", "ignore=0,240,480,480", "accept_hidden=true")
+	wantError(t, err, "cover the whole image")
+	const aroundThePart = "ignore=75,75,405,405" // less than half of the area
+	_, err = l.create(covers, aroundThePart, "accept_warnings=true")
+	wantError(t, err, "set accept_hidden")
+	if made := must(l.create(covers, aroundThePart, "accept_warnings=true", "accept_hidden=true")); made.GetHidden() <= 0.5 {
+		t.Errorf("the answer says that %g is hidden, want more than half", made.GetHidden())
 	}
 }
 

@@ -23,6 +23,8 @@ type plan struct {
 	heldOut   []frame
 	confirmed []frame // every usable defective frame
 
+	contradicted []models.TrainingImage // the retracted images that were learned as good
+
 	fresh                         inspection.FrameCounts // frames that the base version does not know
 	retracted, disputed, unusable int
 
@@ -53,6 +55,9 @@ func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 		p.trained[part] = true
 		if f, known := byID[im.Result]; known && !supports(f, im) || len(im.Defects) == 0 && suspect[part] {
 			p.retracted++
+			if len(im.Defects) == 0 {
+				p.contradicted = append(p.contradicted, im)
+			}
 			continue
 		}
 		p.standing, learned[im.Result] = append(p.standing, im), true

@@ -206,13 +206,3 @@ func TestOutcome(t *testing.T) {
 		}
 	}
 }
-
-func TestALearnedOutlierNeedsAnEngineer(t *testing.T) {
-	r := inspection.LearningReport{Outcome: inspection.OutcomeBetter, Passed: autoPassed}
-	r.Candidate.Found = autoDefects
-	without := holdBack(r)
-	r.Outliers = []inspection.ResultID{"belt"}
-	if with := holdBack(r); without != "" || with == "" {
-		t.Errorf("got %q without an outlier and %q with one, want only the latter held back", without, with)
-	}
-}

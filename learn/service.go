@@ -37,8 +37,6 @@ type Catalog interface {
 type Peers interface {
 	// Versions returns the versions of a model on each node that answers, by node.
 	Versions(ctx context.Context, model string) map[string][]inspection.ModelRef
-	// Judging names the nodes on which a recipe judges with a model.
-	Judging(ctx context.Context, model string) []string
 	// RecipesOf names the recipes of other nodes that judge with a model version.
 	RecipesOf(ctx context.Context, model inspection.ModelRef) []string
 	// CopyModel sends a version's files, by path, to a node.
@@ -72,12 +70,12 @@ type Service struct {
 	turn chan struct{}
 
 	mu       sync.Mutex
-	attempts map[string]attempt // of automatic learning, by product
+	warnings []string // of the last CheckContradictions
 }
 
 // New returns a service. It starts nothing.
 func New(deps Deps) *Service {
-	return &Service{deps: deps, turn: make(chan struct{}, 1), attempts: map[string]attempt{}}
+	return &Service{deps: deps, turn: make(chan struct{}, 1)}
 }
 
 func (s *Service) takeTurn(ctx context.Context) (done func(), err error) {
@@ -93,7 +91,6 @@ func (s *Service) takeTurn(ctx context.Context) (done func(), err error) {
 type product struct {
 	model   *models.Model
 	recipes map[string]*inspection.Recipe
-	auto    bool
 }
 
 func (s *Service) product(name string) (product, error) {
@@ -101,10 +98,10 @@ func (s *Service) product(name string) (product, error) {
 	if err != nil {
 		return product{}, err
 	}
-	p := product{model: m, recipes: map[string]*inspection.Recipe{}, auto: true}
+	p := product{model: m, recipes: map[string]*inspection.Recipe{}}
 	for _, r := range s.deps.Catalog.Recipes() {
 		if r.Recipe.Model == (inspection.ModelSelector{Name: name}) {
-			p.recipes[r.Recipe.Name], p.auto = r.Recipe, p.auto && r.Recipe.AutoLearn
+			p.recipes[r.Recipe.Name] = r.Recipe
 		}
 	}
 	switch {
@@ -140,8 +137,8 @@ func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
 		}
 		pl := newPlan(base, frames, false)
 		out := inspection.Product{
-			Model: p.model.Ref, Recipes: slices.Sorted(maps.Keys(p.recipes)), Images: len(base.Images), Auto: p.auto,
-			NewGood: pl.fresh.Good, NewDefective: pl.fresh.Defective, Retracted: pl.retracted, LastAuto: s.lastAttempt(p).note,
+			Model: p.model.Ref, Recipes: slices.Sorted(maps.Keys(p.recipes)), Images: len(base.Images),
+			NewGood: pl.fresh.Good, NewDefective: pl.fresh.Defective, Retracted: pl.retracted,
 		}
 		if m := s.proposal(p); m != nil {
 			out.Proposal = m.Manifest.Training.Comparison

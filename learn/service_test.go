@@ -88,8 +88,6 @@ func (*plant) Versions(context.Context, string) map[string][]inspection.ModelRef
 	return map[string][]inspection.ModelRef{"peer": nil}
 }
 
-func (*plant) Judging(context.Context, string) []string { return nil }
-
 func (p *plant) RecipesOf(context.Context, inspection.ModelRef) []string { return p.peerRecipes }
 
 func (p *plant) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
@@ -131,7 +129,10 @@ func (*plant) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (wor
 type plantCatalog struct{ repo *models.Repository }
 
 func (plantCatalog) Recipes() []inspection.RecipeStatus {
-	return []inspection.RecipeStatus{{Recipe: &inspection.Recipe{Name: "part", Model: inspection.ModelSelector{Name: "part"}}}}
+	return []inspection.RecipeStatus{{
+		Recipe: &inspection.Recipe{Name: "part", Model: inspection.ModelSelector{Name: "part"}},
+		Model:  inspection.ModelRef{Name: "part", Version: "1"},
+	}}
 }
 
 func (c plantCatalog) Activate(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
@@ -206,5 +207,19 @@ func TestAProposalNamesItsOutliers(t *testing.T) {
 	p.check(err)
 	if got := all[0].Proposal.Outliers; !slices.Equal(got, []inspection.ResultID{"o1"}) {
 		t.Errorf("the stored proposal names %v, want o1", got)
+	}
+}
+
+func TestAContradictedTrainingImageIsAWarning(t *testing.T) {
+	p := newPlant(t)
+	p.decide("b1", inspection.RealDefect)
+	p.check(p.checkContradictions(t.Context()))
+	if got := p.Warnings(); len(got) > 0 {
+		t.Errorf("a defect on another part: got %q, want no warning", got)
+	}
+	p.results = append(p.results, decided("a2", "a1", inspection.RealDefect)) // a retest of the learned part
+	p.check(p.checkContradictions(t.Context()))
+	if got := p.Warnings(); len(got) != 1 || !strings.Contains(got[0], "part@1 learned result a1 as good") {
+		t.Errorf("got %q, want a warning that names the learned image", got)
 	}
 }

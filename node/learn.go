@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/learn"
 	"github.com/assay-vision/assay/learn/worker"
 )
@@ -28,15 +27,9 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 	return learn.New(deps)
 }
 
-// followProducts learns automatically and copies learned versions to other nodes, until ctx ends.
+// followProducts watches for contradicted training images and copies learned versions to other nodes, until ctx ends.
 func (n *Node) followProducts(ctx context.Context, work *sync.WaitGroup) {
-	if every := n.cfg.Recipes.LearnEvery; every > 0 {
-		work.Go(func() {
-			n.every(ctx, every, "automatic learning failed", func(ctx context.Context) error {
-				return inspection.Guard(func() error { n.learner.LearnAutomatically(ctx); return nil })
-			})
-		})
-	}
+	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	if n.peers != nil {
 		work.Go(func() { n.every(ctx, distributeEvery, "a learned version is not on every node", n.learner.Distribute) })
 	}

@@ -25,6 +25,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	}
 	s.Reasons, s.Warnings = n.catalog.Readiness()
 	s.Warnings = append(s.Warnings, n.served.Unready()...)
+	s.Warnings = append(s.Warnings, n.learner.Warnings()...)
 	maps.Copy(s.Libraries, imaging.Versions())
 	for _, m := range n.engine.Models() {
 		if m.Drift != "" {

@@ -8,9 +8,9 @@ import (
 // FromProduct converts a product to its message.
 func FromProduct(p inspection.Product) *assayv1.Product {
 	m := &assayv1.Product{
-		Model: FromModelRef(p.Model), Recipes: p.Recipes, Images: int32(p.Images), Auto: p.Auto,
+		Model: FromModelRef(p.Model), Recipes: p.Recipes, Images: int32(p.Images),
 		NewDecisions: fromFrameCounts(inspection.FrameCounts{Good: p.NewGood, Defective: p.NewDefective}),
-		Retracted:    int32(p.Retracted), LastAuto: p.LastAuto,
+		Retracted:    int32(p.Retracted),
 	}
 	if p.Proposal != nil {
 		m.Proposal = FromLearningReport(*p.Proposal)
@@ -32,7 +32,7 @@ func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 
 // FromTaughtProduct converts the answer to a request for a new product.
 func FromTaughtProduct(p inspection.TaughtProduct) *assayv1.CreateProductResponse {
-	m := &assayv1.CreateProductResponse{Recipe: p.Recipe, Notes: p.Notes}
+	m := &assayv1.CreateProductResponse{Recipe: p.Recipe, Notes: p.Notes, Hidden: p.Hidden}
 	if p.Model.Name != "" {
 		m.Model = FromModelRef(p.Model)
 	}

@@ -13,6 +13,9 @@ func FromScoreReport(r inspection.ScoreReport) *assayv1.GetScoresResponse {
 	}
 	for _, c := range r.Classes {
 		class := &assayv1.ClassScores{Class: c.Class, Current: fromThresholdOutcome(&c.Current), Proposal: fromThresholdOutcome(c.Proposal)}
+		if d := c.WeakestConfirmed; d != nil {
+			class.WeakestConfirmed = &assayv1.ConfirmedDefect{Result: string(d.Result), Score: d.Score}
+		}
 		for _, p := range c.Parts {
 			class.Parts = append(class.Parts, &assayv1.ScoredPart{
 				Id: string(p.ID), Serial: p.Serial, Truth: string(p.Truth), Score: p.Score, DefectScore: p.DefectScore,
@@ -41,6 +44,7 @@ func FromThresholdChange(c inspection.ThresholdChange) *assayv1.SaveThresholdsRe
 	return &assayv1.SaveThresholdsRequest{
 		Recipe: c.Recipe, Digest: c.Digest, ModelDigest: c.ModelDigest, Class: c.Class, By: c.By, Reason: c.Reason,
 		DryRun: c.DryRun, Thresholds: &assayv1.Thresholds{ReviewAt: c.To.ReviewAt, RejectAt: c.To.RejectAt},
+		AcceptMissed: c.AcceptMissed,
 	}
 }
 
@@ -48,7 +52,7 @@ func FromThresholdChange(c inspection.ThresholdChange) *assayv1.SaveThresholdsRe
 func ToThresholdChange(m *assayv1.SaveThresholdsRequest) inspection.ThresholdChange {
 	return inspection.ThresholdChange{
 		Recipe: m.GetRecipe(), Digest: m.GetDigest(), ModelDigest: m.GetModelDigest(), Class: m.GetClass(),
-		By: m.GetBy(), Reason: m.GetReason(), DryRun: m.GetDryRun(),
+		By: m.GetBy(), Reason: m.GetReason(), DryRun: m.GetDryRun(), AcceptMissed: m.GetAcceptMissed(),
 		To: inspection.Thresholds{ReviewAt: m.GetThresholds().GetReviewAt(), RejectAt: m.GetThresholds().GetRejectAt()},
 	}
 }

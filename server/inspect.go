@@ -18,6 +18,7 @@ import (
 
 	"github.com/assay-vision/assay/access"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -202,6 +203,9 @@ func (st *stream) resolve(h *assayv1.FrameHeader, image *inspection.Buffer, rece
 	}
 	if err := checkSegments(f, job.Recipe); err != nil {
 		return job, err
+	}
+	if job.RefusesRepeats() {
+		job.Repeated = st.srv.repeats.Observe(f.Key, frozen.FingerprintOf(f.Image))
 	}
 	stated := f.View
 	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {

@@ -125,6 +125,8 @@ func (f *productForm) set(key, value string) (err error) {
 		f.DryRun, err = strconv.ParseBool(value)
 	case "accept_warnings":
 		f.AcceptWarnings, err = strconv.ParseBool(value)
+	case "accept_hidden":
+		f.AcceptHidden, err = strconv.ParseBool(value)
 	case "result":
 		f.Results, err = append(f.Results, inspection.ResultID(value)), validID(inspection.ResultID(value))
 	case "ignore":
@@ -134,7 +136,8 @@ func (f *productForm) set(key, value string) (err error) {
 		}
 		f.Ignore = append(f.Ignore, inspection.Box{X1: float64(x1), Y1: float64(y1), X2: float64(x2), Y2: float64(y2)})
 	default:
-		err = errors.New("use name, grade, size, by, line, station, result, ignore, dry_run, accept_warnings, or image for files")
+		err = errors.New("use name, grade, size, by, line, station, result, ignore, dry_run, accept_warnings, " +
+			"accept_hidden, or image for files")
 	}
 	return err
 }

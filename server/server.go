@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	inferencepb "github.com/assay-vision/assay/proto/inference"
@@ -56,6 +57,7 @@ type Server struct {
 
 	streams  atomic.Int64 // camera streams that said Hello
 	inFlight atomic.Int64 // frames without an answer
+	repeats  *frozen.History
 
 	inferCalls atomic.Int64 // see admitInfer
 	inferBytes byteCounter  // see chargeInfer
@@ -82,7 +84,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, deps: deps, log: deps.Log, budget: newByteBudget(cfg.InFlightBytes), started: time.Now(), draining: make(chan struct{}),
-		rights: rules.rights(),
+		rights: rules.rights(), repeats: frozen.NewHistory(),
 	}
 	if err := s.listen(); err != nil {
 		return nil, errors.Join(err, s.closeListeners())

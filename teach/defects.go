@@ -55,7 +55,7 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 	}
 	out := LearnedDefect{Name: d.Name, Seen: im.seen}
 	w, h := float64(m.Size.Width), float64(m.Size.Height)
-	x, y := w/float64(im.frame.Width), h/float64(im.frame.Height)
+	x, y := w/float64(im.facts.Width), h/float64(im.facts.Height)
 	for _, b := range d.Boxes {
 		b = inspection.Box{X1: max(b.X1*x, 0), Y1: max(b.Y1*y, 0), X2: min(b.X2*x, w), Y2: min(b.Y2*y, h)}
 		if len(m.Size.PatchesIn(b)) == 0 {

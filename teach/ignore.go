@@ -2,6 +2,7 @@ package teach
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models/taught"
@@ -25,5 +26,10 @@ func (m *Model) mask(req Request) (taught.Mask, error) {
 			return nil, fmt.Errorf("%w: region %d reaches outside the image: keep it within %s", inspection.ErrInvalid, i+1, frame)
 		}
 	}
-	return taught.NewMask(m.Size, frame, req.Ignore), nil
+	mask := taught.NewMask(m.Size, frame, req.Ignore)
+	if !slices.Contains(mask, 1) {
+		return nil, fmt.Errorf("%w: the regions to ignore cover the whole image, so every part would pass: "+
+			"mark only what differs from part to part", inspection.ErrInvalid)
+	}
+	return mask, nil
 }

@@ -59,8 +59,9 @@ type trainingSet struct {
 	names   []string
 	images  []*image.NRGBA
 	colours [][3]float64 // means of red, green and blue
-	before  []bool       // which are of the version before
-	added   []bool       // see GoodImage.Added
+	facts   []inspection.ImageFacts
+	before  []bool // which are of the version before
+	added   []bool // see GoodImage.Added
 }
 
 // wasAdded reports whether an image came after the first version.
@@ -92,6 +93,7 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 		set.before = append(set.before, p.Before)
 		set.added = append(set.added, p.Added)
 		set.colours = append(set.colours, im.colour)
+		set.facts = append(set.facts, im.facts)
 		set.names = append(set.names, p.Name)
 		set.images = append(set.images, im.seen)
 	}
@@ -123,7 +125,7 @@ type loader struct {
 
 type loadedImage struct {
 	seen   *image.NRGBA
-	frame  inspection.Size
+	facts  inspection.ImageFacts
 	colour [3]float64
 }
 
@@ -153,7 +155,7 @@ func (l *loader) load(im inspection.Image) (loadedImage, error) {
 		copy(seen.Pix[4*k:], rgb[3*k:3*k+3])
 		seen.Pix[4*k+3] = 255
 	}
-	return loadedImage{seen, inspection.Size{Width: facts.Width, Height: facts.Height}, l.worker.MeanColour(l.whole)}, nil
+	return loadedImage{seen, facts, l.worker.MeanColour(l.whole)}, nil
 }
 
 // claim refuses a second copy of an image.

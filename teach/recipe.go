@@ -23,12 +23,10 @@ keep: {pass: all}              # the next version is also tested on parts that p
 // needsQuotes matches the valid names that YAML may read as something other than text.
 var needsQuotes = regexp.MustCompile(`^([0-9].*|true|false|null)$`)
 
-// RecipeText returns the first recipe of a product whose training images had these sizes. ignore is in px of the frame.
-func RecipeText(name string, frames []inspection.Size, ignore []inspection.Box) string {
+// RecipeText returns the first recipe of a product. limits are those of Model.Limits; ignore is in px of the frame.
+func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Box) string {
 	var b strings.Builder
-	if len(frames) == 1 {
-		fmt.Fprintf(&b, "image: {size: [%d, %d]}      # frames of another size are not judged\n", frames[0].Width, frames[0].Height)
-	}
+	b.WriteString(limits.YAML())
 	if len(ignore) > 0 {
 		b.WriteString("regions:                       # the model is blind here: these may grow, but not shrink\n")
 	}

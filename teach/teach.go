@@ -7,6 +7,8 @@ import (
 	"image"
 	"iter"
 	"log/slog"
+	"maps"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -85,6 +87,11 @@ type Model struct {
 	Skipped   []SkippedImage    // the others
 	// NearDuplicates is how many of the remembered images seem to show the same part as another one.
 	NearDuplicates int
+	// Hidden is the share, 0..1, of the images that Request.Ignore hides: of their area or of their edges, whichever is
+	// larger.
+	Hidden float64
+
+	facts map[string]inspection.ImageFacts // of the new images that were learned, by name
 }
 
 // ScoredImage is a good image as the model sees it without having seen it before.
@@ -171,6 +178,8 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		return err
 	}
 	m.Threshold = scorer.Threshold
+	m.facts = map[string]inspection.ImageFacts{}
+	m.Hidden = t.extractor.Mask.Hidden(pick(t.set.images, good))
 	var lighting models.Lighting
 	for i, seen := range t.set.images {
 		p := ScoredImage{Name: t.set.names[i], Score: taught.ScoreOf(taught.Distance(maps[i]), m.Threshold), Odd: odd[i], Seen: seen}
@@ -182,6 +191,9 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 			p.Added = t.set.wasAdded(i)
 			lighting.Include(t.set.colours[i])
 		}
+		if !p.Odd && !t.set.before[i] { // the images of the version before were resized
+			m.facts[p.Name] = t.set.facts[i]
+		}
 		m.Pictures = append(m.Pictures, p)
 	}
 	for k, distances := range maps[len(t.set.images):] {
@@ -191,6 +203,16 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	m.Manifest = taught.WithLighting(t.extractor.Manifest(len(good), len(m.Defects)), lighting.Brightness, lighting.RedToBlue)
 	m.Graph, err = t.extractor.Graph(scorer)
 	return err
+}
+
+// Limits returns the image limits that the learned images suggest. Outliers, such as an empty fixture, do not widen
+// them.
+func (m *Model) Limits() inspection.ImageLimits {
+	limits := inspection.LimitsFor(slices.Collect(maps.Values(m.facts)))
+	if len(m.Frames) > 1 { // also where the images of the other sizes are outliers
+		limits.Size = map[string]inspection.Size{"*": {}}
+	}
+	return limits
 }
 
 // CheckRecipe says why the recipe in a file would not judge such frames by the taught model of this name, or is nil.
@@ -209,6 +231,11 @@ func (m *Model) CheckRecipe(file, model string) error {
 	for _, frame := range m.Frames {
 		if limited && want != (inspection.Size{}) && frame != want {
 			return fmt.Errorf("%w: it takes frames of %s alone, and a good image has %s: correct image.size", inspection.ErrInvalid, want, frame)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.facts)) {
+		if violation := r.Image.Violation(m.facts[name]); violation != "" {
+			return fmt.Errorf("%w: it refuses the good image %s: %s: widen that limit", inspection.ErrInvalid, name, violation)
 		}
 	}
 	return nil

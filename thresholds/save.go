@@ -29,7 +29,8 @@ func (obstacle) Unwrap() error   { return inspection.ErrRefused }
 
 // Save writes a change into the recipe's file on every running node that has the recipe, and waits until it is in
 // force here. It writes nothing unless all of them can. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, or
-// ErrRefused if the recipe, its file or its model changed since the author saw it.
+// ErrRefused if the recipe, its file or its model changed since the author saw it, or if a confirmed defect would pass
+// without c.AcceptMissed.
 func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out inspection.ThresholdsSaved, err error) {
 	before, after, err := s.edit(ctx, c)
 	out.File, out.Lines = s.deps.Catalog.File(c.Recipe), newLines(before, after)
@@ -38,6 +39,9 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 		return out, nil
 	}
 	if err != nil {
+		return out, err
+	}
+	if err := s.checkConfirmed(ctx, c); err != nil {
 		return out, err
 	}
 	nodes, off, err := s.nodes(ctx, c.Recipe)
@@ -199,7 +203,11 @@ func (s *Service) waitInForce(ctx context.Context, c inspection.ThresholdChange)
 
 // record says when, who, what and why.
 func record(c inspection.ThresholdChange) string {
-	return oneLine(fmt.Sprintf("%s %s set %s to %s: %s", c.At.UTC().Format(time.RFC3339), c.By, c.Class, describe(c.To), c.Reason))
+	to := describe(c.To)
+	if c.AcceptMissed {
+		to += ", accepting missed defects"
+	}
+	return oneLine(fmt.Sprintf("%s %s set %s to %s: %s", c.At.UTC().Format(time.RFC3339), c.By, c.Class, to, c.Reason))
 }
 
 func hasChange(text string, c inspection.ThresholdChange) bool {

@@ -115,3 +115,44 @@ func TestSaveWritesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestReviewAtStaysBelowAConfirmedDefect(t *testing.T) {
+	bad := inspection.Disposition{Kind: inspection.JudgedBad}
+	for name, c := range map[string]struct {
+		class    string
+		score    float64
+		said     inspection.Disposition
+		reviewAt float64
+		refused  bool
+	}{
+		"above a bad part":        {"a", 0.9, bad, 1, true},
+		"above a real defect":     {"a", 0.6, inspection.Disposition{Kind: inspection.RealDefect, DefectID: 1}, 0.61, true},
+		"above an escape":         {"a", 0.6, inspection.Disposition{Kind: inspection.Escape, Box: at("", 0, 0).Box}, 0.61, true},
+		"at the defect's score":   {"a", 0.9, bad, 0.9, false},
+		"above a false call":      {"a", 0.9, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 1}, 1, false},
+		"above another class":     {"b", 0.9, bad, 1, false},
+		"above one that's missed": {"a", 0.2, inspection.Disposition{Kind: inspection.Escape, Box: at("", 0, 0).Box}, 1, false},
+	} {
+		l := new(line).revise("classes:\n  a: {review_at: 0.5}\n  b: {review_at: 0.5}")
+		l.model = inspection.ModelRef{Name: "m", Digest: "1"}
+		l.add(l.judge(candidates{at(c.class, c.score, 0)}, c.said))
+		l.model.Digest = "2" // an activation empties the chart, but not the guard
+		s := New(Deps{RecipesDir: t.TempDir(), Catalog: l, Parts: l, Log: slog.New(slog.DiscardHandler)})
+		must(s, os.WriteFile(s.path(), []byte(l.texts[0]), 0o600))
+		report := must(s.Scores(t.Context(), inspection.PartQuery{}, "a"))
+		change := inspection.ThresholdChange{
+			Recipe: "r", Digest: report.Recipe.Digest, Class: "a", By: "eve", Reason: "fewer calls", DryRun: true,
+			To: inspection.Thresholds{ReviewAt: c.reviewAt, RejectAt: inspection.NeverReject},
+		}
+		if _, err := s.Save(t.Context(), change); c.refused != errors.Is(err, inspection.ErrRefused) || !c.refused && err != nil {
+			t.Errorf("%s: got %v, want refused: %v", name, err, c.refused)
+		}
+		if d := report.Classes[0].WeakestConfirmed; c.refused && (d == nil || d.Score != c.score) {
+			t.Errorf("%s: the report names %+v, want the score %g", name, d, c.score)
+		}
+		change.AcceptMissed = true
+		if got, err := s.Save(t.Context(), change); err != nil || !strings.Contains(got.Lines, "accepting missed defects") {
+			t.Errorf("%s, accepted: got %+v, %v; want the override on record", name, got, err)
+		}
+	}
+}

@@ -58,6 +58,12 @@ func (l *line) EachPart(_ context.Context, _ inspection.PartQuery, visit func(in
 	return nil
 }
 
+func (l *line) Decided(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
+	return slices.DeleteFunc(slices.Concat(l.parts...), func(r inspection.Result) bool {
+		return len(r.Dispositions) == 0 || r.Effective.Verdict != v
+	}), nil
+}
+
 type candidates = []inspection.Candidate
 
 func at(class string, score, x float64) inspection.Candidate {

@@ -24,6 +24,8 @@ const (
 // Parts reads parts with their frames, the newest first, until visit returns false. store.Store implements it.
 type Parts interface {
 	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
+	// Decided returns the latest frames of a recipe that have an individual disposition and this effective verdict.
+	Decided(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
 }
 
 // Catalog knows recipes. catalog.Catalog implements it.
@@ -99,10 +101,16 @@ func (s *Service) Scores(ctx context.Context, q inspection.PartQuery, class stri
 		out.Parts++
 		return out.Parts < last && c.err == nil
 	})
-	for i, name := range names {
-		out.Classes = append(out.Classes, summarize(now.Recipe, name, samples[i]))
+	if err := errors.Join(err, c.err); err != nil {
+		return out, err
 	}
-	return out, errors.Join(err, c.err)
+	weakest, err := s.weakestConfirmed(ctx, r)
+	for i, name := range names {
+		scores := summarize(now.Recipe, name, samples[i])
+		scores.WeakestConfirmed = weakest[name]
+		out.Classes = append(out.Classes, scores)
+	}
+	return out, err
 }
 
 func refOf(r *inspection.Recipe) inspection.RecipeRef {

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // recipeText judges drawn boards with the model that ships. Every image is kept, so that a person can look at each
@@ -14,8 +16,7 @@ name: %[1]s
 model: pcb-pair
 reference: {folder: %[1]s, align: translation, max_shift_px: 6}
 px_per_mm: 48
-image: {size: [%[3]d, %[4]d], min_contrast: 20, refuse_repeated: true}
-report_at: 0.05
+%[3]sreport_at: 0.05
 budget: %[2]s
 fallback: REVIEW
 classes:
@@ -32,12 +33,17 @@ keep: {pass: all}
 
 // WriteRecipe writes the recipe name.yaml, which judges the series' boards within the budget, and its templates in the
 // folder name beside it. dir is a node's recipes.dir, made when missing; name is a word that is fit for a file.
+// The image limits are derived from clean boards of the series.
 func (s *Series) WriteRecipe(dir, name string, budget time.Duration) error {
 	if err := s.WriteTemplates(filepath.Join(dir, name)); err != nil {
 		return err
 	}
-	path := filepath.Join(dir, name+".yaml")
-	if err := os.WriteFile(path, fmt.Appendf(nil, recipeText, name, budget, s.config.Spec.Width, s.config.Spec.Height), 0o600); err != nil {
+	good, err := s.goodFacts()
+	if err != nil {
+		return fmt.Errorf("measure the boards of recipe %s: %w", name, err)
+	}
+	text := fmt.Appendf(nil, recipeText, name, budget, inspection.LimitsFor(good).YAML())
+	if err := os.WriteFile(filepath.Join(dir, name+".yaml"), text, 0o600); err != nil {
 		return fmt.Errorf("write recipe %s: %w", name, err)
 	}
 	return nil

@@ -116,10 +116,10 @@ func (r *Router) Inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	return r.local.Inspect(ctx, job)
 }
 
-// mustStayLocal reports whether a frame is judged locally in any case. An engine knows a frozen camera only by the
-// images that it saw; and a frame that ended without an answer before may be one that kills nodes.
+// mustStayLocal reports whether a frame is judged locally in any case. Only this node knows that an image is
+// repeated; and a frame that ended without an answer before may be one that kills nodes.
 func mustStayLocal(job inspection.Job) bool {
-	return job.Recipe == nil || job.Recipe.Image.RefuseRepeated || job.Frame.Attempt > 1
+	return job.Recipe == nil || job.Repeated || job.Frame.Attempt > 1
 }
 
 // route is the decision to forward one frame.

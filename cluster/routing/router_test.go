@@ -377,11 +377,9 @@ func TestSomeFramesStayAtHome(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
 		defer f.end(t)
-		frozen := *recipe
-		frozen.Image.RefuseRepeated = true
 		for name, change := range map[string]func(j *inspection.Job){
-			"image.refuse_repeated": func(j *inspection.Job) { j.Recipe = &frozen },
-			"a second delivery":     func(j *inspection.Job) { j.Frame.Attempt = 2 },
+			"a repeated image":  func(j *inspection.Job) { j.Repeated = true },
+			"a second delivery": func(j *inspection.Job) { j.Frame.Attempt = 2 },
 		} {
 			f.busy(100 * ms)
 			j := job(0)
@@ -389,6 +387,21 @@ func TestSomeFramesStayAtHome(t *testing.T) {
 			if who, _ := f.by(t, j); who != "home" {
 				t.Errorf("%s: got %s, want home", name, who)
 			}
+		}
+	})
+}
+
+func TestFramesOfARecipeThatRefusesRepeatsAreShared(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := newFakes(newFake("home", 1, 20*ms), newFake("a", 1, 20*ms))
+		defer f.end(t)
+		guarded := *recipe
+		guarded.Image.RefuseRepeated = true
+		f.busy(100 * ms)
+		j := job(0)
+		j.Recipe = &guarded
+		if who, _ := f.by(t, j); who != "a" {
+			t.Errorf("got %s, want the idle node a", who)
 		}
 	})
 }

@@ -87,12 +87,30 @@ func (a *cameraAgent) scrape(path string) string {
 	return string(body)
 }
 
+// recipesWithoutSharpness returns a directory with the demo's recipe, which lets blurred images pass.
+func recipesWithoutSharpness(t *testing.T, series *synthetic.Series) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := series.WriteRecipe(dir, "demo-board", patience); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(dir, "demo-board.yaml")
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, []byte(strings.Replace(string(text), "min_sharpness", "# min_sharpness", 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 func TestCamerasCheckAndRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a node")
 	}
-	n := node(t)
 	series, _ := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetDemo))
+	n := node(t, "recipes.dir="+recipesWithoutSharpness(t, series))
 	reference, board, _ := series.Template(0)
 	data, _ := synthetic.PNG(board)
 	a := newCameraAgent(t, fmt.Sprintf(`nodes: [%q]

@@ -69,6 +69,10 @@ func (a *app) printScores(r *assayv1.GetScoresResponse) error {
 		} else if 2*c.GetProposal().GetPass() < c.GetCurrent().GetPass() {
 			fmt.Fprintln(a.Out, "The proposal stops most parts that pass now, because a known defect scores as low. Improve the model or the image.")
 		}
+		if d := c.GetWeakestConfirmed(); d != nil {
+			fmt.Fprintf(a.Out, "A review_at above %.3f would pass the confirmed defect of result %s.\n",
+				d.GetScore(), cli.Plain(d.GetResult()))
+		}
 	}
 	fmt.Fprintln(a.Out, "\nMISSED counts only defects that operators found. Undecided parts may have more.")
 	for _, change := range r.GetHistory()[:min(len(r.GetHistory()), 5)] {

@@ -144,7 +144,8 @@ func warnOfLesson(out io.Writer, l *teach.Model) {
 	}
 	if passing > 0 {
 		fmt.Fprintf(out, "\nWarning: %d of the images that were left out score below 0.5, so frames like them will PASS.\n"+
-			"If they show no good part, refuse them by the recipe's image limits: min_mean, max_mean, min_contrast.\n", passing)
+			"If they show no good part, check that the recipe's image limits refuse them: "+
+			"min_mean, max_mean, min_contrast.\n", passing)
 	}
 	if 2*l.NearDuplicates > learned {
 		fmt.Fprintf(out, "\nThese images seem to show the same part again and again (%d of %d): other good parts may all be called.\n"+
@@ -228,7 +229,7 @@ func (t teachFlags) recipe(out io.Writer, l *teach.Model) error {
 		return nil
 	}
 	if err == nil {
-		_, err = f.WriteString(teach.RecipeText(t.name, l.Frames, models.Boxes(t.base.training.Ignore)))
+		_, err = f.WriteString(teach.RecipeText(t.name, l.Limits(), models.Boxes(t.base.training.Ignore)))
 		if closing := f.Close(); err == nil {
 			err = closing
 		}

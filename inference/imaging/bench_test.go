@@ -22,7 +22,6 @@ func BenchmarkPair(b *testing.B) {
 	defer tpl.Close()
 	dst := cAlloc(pairSpec.SampleBytes())
 	defer cFree(dst)
-	f := NewFingerprinter()
 	if err := w.Decode(im, Gray, p); err != nil {
 		b.Fatal(err)
 	}
@@ -37,7 +36,6 @@ func BenchmarkPair(b *testing.B) {
 	}
 	step("decode", func() error { return w.Decode(im, Gray, p) })
 	step("measure", func() error { _, err := w.Measure(p); return err })
-	step("fingerprint", func() error { f.Of(p); return nil })
 	step("align", func() error { _, _, err := w.Align(tpl, p); return err })
 	step("fill", func() error { _, err := w.Fill(dst, pairSpec, p, tpl, Shift{}); return err })
 	step("fill-shifted", func() error { _, err := w.Fill(dst, pairSpec, p, tpl, Shift{X: 3}); return err })

@@ -574,28 +574,6 @@ func TestDecodeRemembersNothing(t *testing.T) {
 	}
 }
 
-func TestFingerprintTellsPicturesApart(t *testing.T) {
-	w, p, q := newTestWorker(t), newTestPicture(t), newTestPicture(t)
-	f := NewFingerprinter()
-	im := scene(40, 30)
-	data := encodePNG(t, im)
-	if err := errors.Join(w.Decode(pngImage(data), Gray, p), w.Decode(pngImage(data), Gray, q)); err != nil {
-		t.Fatal(err)
-	}
-	if f.Of(p) != f.Of(q) {
-		t.Error("the same image has two fingerprints")
-	}
-	q.buf[17] ^= 1
-	if f.Of(p) == f.Of(q) {
-		t.Error("one changed pixel leaves the fingerprint as it was")
-	}
-	q.buf[17] ^= 1
-	q.w, q.h = 30, 40
-	if f.Of(p) == f.Of(q) {
-		t.Error("another size leaves the fingerprint as it was")
-	}
-}
-
 // sofJPEG is a JPEG that consists of a frame header alone.
 func sofJPEG(marker byte, precision, w, h, comps int) []byte {
 	b := []byte{0xFF, 0xD8, 0xFF, marker, 0, byte(8 + 3*comps), byte(precision), byte(h >> 8), byte(h), byte(w >> 8), byte(w), byte(comps)}

@@ -9,12 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxFrames is how many frames of a session are remembered. Several workers decode, so frames arrive slightly out of
-// order.
+// maxFrames is how many frames of a session are remembered, for the frames that a camera sends again.
 const maxFrames = 64
-
-// Fingerprint is a 128-bit hash of an image's size and pixels.
-type Fingerprint = [2]uint64
 
 // History remembers the latest images of each camera session. It is safe for concurrent use.
 type History struct {
@@ -55,7 +51,7 @@ func newHistory(limit int) *History {
 }
 
 // Observe records a frame and reports whether its pixels equal those of the session's previous frame, or of the next
-// frame if that was decoded first. If the previous frame is unknown (dropped, or not decoded yet), the nearest earlier
+// frame if that arrived first. If the previous frame is unknown (dropped, or sent to another node), the nearest earlier
 // one is used. A session's first frame is compared with the camera's latest image. A redelivery gets the same answer.
 func (h *History) Observe(key inspection.FrameKey, pixels Fingerprint) (repeated bool) {
 	h.mu.Lock()

@@ -70,7 +70,7 @@ func read(source string, data []byte) *draft {
 	}
 	d.root = d.object(n, "", "name", "model", "reference", "image", "tiling", "px_per_mm", "regions", "classes", "report_at",
 		"max_candidates", "max_defects", "min_ignored_score",
-		"views", "view_units", "part_timeout", "budget", "fallback", "keep", "learn", "noun")
+		"views", "view_units", "part_timeout", "budget", "fallback", "keep", "noun")
 	if n.Kind != yaml.MappingNode {
 		return d
 	}
@@ -309,11 +309,6 @@ func (d *draft) policies() {
 		d.fail(n, "fallback", "write FAIL, REVIEW or UNDETERMINED", "PASS is refused: it means that the model ran and found nothing, and a fallback answers when nobody judged")
 	} else if v, err := inspection.ParseVerdict(d.root.choice("fallback", "FAIL", "REVIEW", "UNDETERMINED")); err == nil {
 		d.recipe.Fallback = v
-	}
-	d.recipe.AutoLearn = d.root.choice("learn", "manual", "auto") == "auto"
-	if d.recipe.AutoLearn && d.recipe.Model.Version != "" {
-		d.fail(d.root.at("learn"), "learn", "name the model without a version, or remove the line",
-			"auto has no effect on %s", d.recipe.Model)
 	}
 	if n := d.root.fields["noun"]; n != nil {
 		d.recipe.Noun = d.labels(d.object(n, "noun"))

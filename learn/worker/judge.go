@@ -70,7 +70,6 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 	defer func() { err = errors.Join(err, engine.Close(), rt.Close()) }()
 	var ref inspection.ModelRef
 	for _, r := range t.Recipes {
-		r.Image.RefuseRepeated = false // these frames are no sequence
 		if ref, err = engine.Prepare(ctx, r); err != nil {
 			return nil, err
 		}

@@ -37,8 +37,9 @@ type Trained struct {
 	Outliers []inspection.ResultID // new frames that were learned as good, although they are unlike all others
 
 	// Of a first version:
-	Screened   []inspection.ScreenedImage // in the order of TrainTask.New
-	FrameSizes []inspection.Size          // the commonest first
+	Screened []inspection.ScreenedImage // in the order of TrainTask.New
+	Limits   inspection.ImageLimits
+	Hidden   float64 // see teach.Model
 }
 
 func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (out Trained, err error) {
@@ -83,7 +84,9 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (o
 	out.Outliers = learnedOutliers(m, origins)
 	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize}
 	if t.BaseFiles == nil {
-		out.Screened, out.FrameSizes = screen(m, good, sizes), m.Frames
+		out.Screened = screen(m, good, sizes)
+		out.Limits = m.Limits()
+		out.Hidden = m.Hidden
 		if len(m.Frames) == 1 {
 			training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 		}

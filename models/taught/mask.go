@@ -1,6 +1,7 @@
 package taught
 
 import (
+	"image"
 	"math"
 	"slices"
 
@@ -27,6 +28,40 @@ func NewMask(s Size, frame inspection.Size, boxes []inspection.Box) Mask {
 		}
 	}
 	return m
+}
+
+// Hidden returns the share, 0..1, of the images that the mask hides: of their area or of their edges, whichever is
+// larger. A small part on a plain belt has little of the area and most of the edges. Edges are measured as squared
+// differences between adjacent pixels. The images have the size of the input.
+func (m Mask) Hidden(images []*image.NRGBA) float64 {
+	if m == nil {
+		return 0
+	}
+	var area, edges, hiddenEdges float64
+	for _, visible := range m {
+		area += float64(1-visible) / float64(len(m))
+	}
+	for _, im := range images {
+		for y := 1; y < im.Rect.Dy(); y++ {
+			for x := 1; x < im.Rect.Dx(); x++ {
+				energy := edgeEnergy(im, x, y)
+				edges += energy
+				hiddenEdges += energy * float64(1-m[y*im.Rect.Dx()+x])
+			}
+		}
+	}
+	return max(area, hiddenEdges/max(edges, 1))
+}
+
+// edgeEnergy sums the squared differences between a pixel and those to its left and above it, over the colours.
+func edgeEnergy(im *image.NRGBA, x, y int) (energy float64) {
+	here, left, above := im.PixOffset(x, y), im.PixOffset(x-1, y), im.PixOffset(x, y-1)
+	for c := range 3 {
+		dx := float64(im.Pix[here+c]) - float64(im.Pix[left+c])
+		dy := float64(im.Pix[here+c]) - float64(im.Pix[above+c])
+		energy += dx*dx + dy*dy
+	}
+	return energy
 }
 
 // Apply does to the result of Tensor, in place, what the model's graph does to its input.

@@ -43,6 +43,9 @@ def teach(home, good, flags, defects=(), assayd=ASSAYD):
             flags = [*flags, "--defects", coco]
         run(assayd, "teach", "--name", "part", "--models", home / "models", "--recipes", home / "recipes",
             *flags, *copy(good, pathlib.Path(temp)))
+    # The model is measured, so it must score every image: also a gross defect that the image limits would refuse.
+    recipe = home / "recipes" / "part.yaml"
+    recipe.write_text(re.sub(r"(?m)^  (min_\w+|max_mean|refuse_repeated):.*\n", "", recipe.read_text()))
 
 
 class Client:

@@ -108,7 +108,8 @@ test('a product is taught from dropped images, a false call is learned, and the 
   await submit(page, p.activate('2'))
   await page.getByText(p.activated('2')).waitFor()
   // stamped[4] was neither learned nor compared on. stamped[5] would be called even without its stamp.
-  expect(await inspect('covers', stamped[4], ...defective.slice(2))).toEqual(['PASS', 'REVIEW', 'REVIEW'])
+  // It goes last: twice in a row, it would be taken for a frozen camera.
+  expect(await inspect('covers', ...defective.slice(2), stamped[4])).toEqual(['REVIEW', 'REVIEW', 'PASS'])
   const [after, before] = (await results('serial=cover-204')).map(r => Math.max(...r.judgements[0].defects.map(d => d.score)))
   console.log(`the next stamped cover scores ${before.toFixed(3)} with version 1, and ${after.toFixed(3)} with version 2`)
   expect(after, 'too near the threshold of 0.5 to pass on every CPU').toBeLessThan(0.48)
@@ -137,7 +138,14 @@ test('a product is taught from the next 20 frames of a camera', async () => {
   await button(p.capture(20)).waitFor()
   await page.getByRole('group', { name: 'cover-003' }).getByRole('button', { name: p.leaveOut }).click()
   await page.getByText(p.chosen(19, 20)).waitFor()
+  // A region over most of the part needs consent.
+  const canvas = page.locator('.regions svg'), { width } = (await canvas.boundingBox())!
+  await canvas.dragTo(canvas, { sourcePosition: { x: width * 0.8, y: width * 0.8 }, targetPosition: { x: 4, y: 4 } })
   await submit(page, p.check)
+  await page.getByText(p.hidesMost).waitFor()
+  expect(await page.locator('.actions .go').isDisabled()).toBe(true)
+  await audit('hidden-part')
+  await page.getByLabel(/I accept that no defect is found there/).check()
   await submit(page, p.create)
   expect(readdirSync(join(dir, 'data/models/lid/1/good'))).toHaveLength(19)
   expect(readFileSync(join(dir, 'data/models/lid/1/model.yaml'), 'utf8')).toContain('width: 256')

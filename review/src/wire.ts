@@ -75,8 +75,8 @@ export interface LearningReport {
 
 export interface Product {
   model: { name: string; version: string }
-  recipes: string[]; images: number; auto: boolean; newDecisions: FrameCounts; retracted: number
-  proposal: LearningReport | null; lastAuto: string
+  recipes: string[]; images: number; newDecisions: FrameCounts; retracted: number
+  proposal: LearningReport | null
 }
 
 export interface ListProducts { products: Product[]; cannotCreate: string }
@@ -86,4 +86,4 @@ export interface ScreenedImage {
   warnings: ('unusable' | 'outlier' | 'would_pass' | 'same_part' | 'other_light' | 'another_size')[]
 }
 
-export interface CreatedProduct { recipe: string; images: ScreenedImage[]; notes: string[] }
+export interface CreatedProduct { recipe: string; images: ScreenedImage[]; notes: string[]; hidden: number }

@@ -1,12 +1,10 @@
 package demo
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -37,7 +35,7 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 	}
 	defer source.Close()
 	recipes := filepath.Join(d.dir, "recipes")
-	if err := errors.Join(writeDemoRecipe(recipes, source.Series()), allowRepeats(filepath.Join(recipes, "demo-board.yaml"))); err != nil {
+	if err := writeDemoRecipe(recipes, source.Series()); err != nil {
 		return err
 	}
 	database, err := pgserver.Start(ctx)
@@ -80,20 +78,6 @@ func (a *app) demoCluster(ctx context.Context, d demoRun) error {
 		wait(ctx, d.stay)
 	}
 	return sum.verdict()
-}
-
-// allowRepeats turns off the frozen-camera check of the demo's recipe. With it, frames stay at the camera's node, and
-// no image may be used twice in a row.
-func allowRepeats(recipe string) error {
-	text, err := os.ReadFile(recipe)
-	if err != nil {
-		return fmt.Errorf("read the demo's recipe: %w", err)
-	}
-	shared := bytes.Replace(text, []byte(", refuse_repeated: true"), nil, 1)
-	if len(shared) == len(text) {
-		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
-	}
-	return os.WriteFile(recipe, shared, 0o600)
 }
 
 // childNodes are the nodes of a cluster, by their names.

@@ -377,3 +377,16 @@ func wait(ctx context.Context, seconds float64) {
 	case <-time.After(time.Duration(seconds * float64(time.Second))):
 	}
 }
+
+// allowRepeats turns off the frozen-camera check of the demo's recipe, so that an image may be used twice in a row.
+func allowRepeats(recipe string) error {
+	text, err := os.ReadFile(recipe)
+	if err != nil {
+		return fmt.Errorf("read the demo's recipe: %w", err)
+	}
+	before, after, found := strings.Cut(string(text), "refuse_repeated: true")
+	if !found {
+		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
+	}
+	return os.WriteFile(recipe, []byte(before+"refuse_repeated: false"+after), 0o600)
+}

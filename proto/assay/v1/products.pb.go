@@ -118,16 +118,12 @@ type Product struct {
 	Recipes []string `protobuf:"bytes,2,rep,name=recipes,proto3" json:"recipes,omitempty"`
 	// Training images.
 	Images int32 `protobuf:"varint,3,opt,name=images,proto3" json:"images,omitempty"`
-	// Every recipe says learn: auto.
-	Auto bool `protobuf:"varint,4,opt,name=auto,proto3" json:"auto,omitempty"`
 	// Decided frames that the active version was neither trained nor compared on.
-	NewDecisions *FrameCounts `protobuf:"bytes,5,opt,name=new_decisions,json=newDecisions,proto3" json:"new_decisions,omitempty"`
+	NewDecisions *FrameCounts `protobuf:"bytes,4,opt,name=new_decisions,json=newDecisions,proto3" json:"new_decisions,omitempty"`
 	// Training images whose decision no longer stands.
-	Retracted int32 `protobuf:"varint,6,opt,name=retracted,proto3" json:"retracted,omitempty"`
+	Retracted int32 `protobuf:"varint,5,opt,name=retracted,proto3" json:"retracted,omitempty"`
 	// A version that waits for activation.
-	Proposal *LearningReport `protobuf:"bytes,7,opt,name=proposal,proto3" json:"proposal,omitempty"`
-	// Why automatic learning activated nothing the last time.
-	LastAuto      string `protobuf:"bytes,8,opt,name=last_auto,json=lastAuto,proto3" json:"last_auto,omitempty"`
+	Proposal      *LearningReport `protobuf:"bytes,6,opt,name=proposal,proto3" json:"proposal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -183,13 +179,6 @@ func (x *Product) GetImages() int32 {
 	return 0
 }
 
-func (x *Product) GetAuto() bool {
-	if x != nil {
-		return x.Auto
-	}
-	return false
-}
-
 func (x *Product) GetNewDecisions() *FrameCounts {
 	if x != nil {
 		return x.NewDecisions
@@ -209,13 +198,6 @@ func (x *Product) GetProposal() *LearningReport {
 		return x.Proposal
 	}
 	return nil
-}
-
-func (x *Product) GetLastAuto() string {
-	if x != nil {
-		return x.LastAuto
-	}
-	return ""
 }
 
 type FrameCounts struct {
@@ -733,7 +715,9 @@ type CreateProductResponse struct {
 	// In the order of the request, files before results.
 	Images []*ScreenedImage `protobuf:"bytes,3,rep,name=images,proto3" json:"images,omitempty"`
 	// What is left to do.
-	Notes         []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
+	// The share, 0..1, of the images that the regions to ignore hide, if that needs the field accept_hidden; else 0.
+	Hidden        float64 `protobuf:"fixed64,5,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -794,6 +778,13 @@ func (x *CreateProductResponse) GetNotes() []string {
 		return x.Notes
 	}
 	return nil
+}
+
+func (x *CreateProductResponse) GetHidden() float64 {
+	if x != nil {
+		return x.Hidden
+	}
+	return 0
 }
 
 // A training image held against the others.
@@ -901,16 +892,14 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x13ListProductsRequest\"j\n" +
 	"\x14ListProductsResponse\x12-\n" +
 	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\x12#\n" +
-	"\rcannot_create\x18\x02 \x01(\tR\fcannotCreate\"\xa6\x02\n" +
+	"\rcannot_create\x18\x02 \x01(\tR\fcannotCreate\"\xf5\x01\n" +
 	"\aProduct\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
 	"\arecipes\x18\x02 \x03(\tR\arecipes\x12\x16\n" +
-	"\x06images\x18\x03 \x01(\x05R\x06images\x12\x12\n" +
-	"\x04auto\x18\x04 \x01(\bR\x04auto\x12:\n" +
-	"\rnew_decisions\x18\x05 \x01(\v2\x15.assay.v1.FrameCountsR\fnewDecisions\x12\x1c\n" +
-	"\tretracted\x18\x06 \x01(\x05R\tretracted\x124\n" +
-	"\bproposal\x18\a \x01(\v2\x18.assay.v1.LearningReportR\bproposal\x12\x1b\n" +
-	"\tlast_auto\x18\b \x01(\tR\blastAuto\"?\n" +
+	"\x06images\x18\x03 \x01(\x05R\x06images\x12:\n" +
+	"\rnew_decisions\x18\x04 \x01(\v2\x15.assay.v1.FrameCountsR\fnewDecisions\x12\x1c\n" +
+	"\tretracted\x18\x05 \x01(\x05R\tretracted\x124\n" +
+	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\"?\n" +
 	"\vFrameCounts\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xf7\x03\n" +
@@ -950,12 +939,13 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18ActivateProposalResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"\xa0\x01\n" +
+	"activation\"\xb8\x01\n" +
 	"\x15CreateProductResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12/\n" +
 	"\x06images\x18\x03 \x03(\v2\x17.assay.v1.ScreenedImageR\x06images\x12\x14\n" +
-	"\x05notes\x18\x04 \x03(\tR\x05notes\"\xba\x01\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notes\x12\x16\n" +
+	"\x06hidden\x18\x05 \x01(\x01R\x06hidden\"\xba\x01\n" +
 	"\rScreenedImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\alearned\x18\x02 \x01(\bR\alearned\x12\x14\n" +

@@ -250,9 +250,12 @@ type ClassScores struct {
 	Parts   []*ScoredPart     `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
 	Current *ThresholdOutcome `protobuf:"bytes,3,opt,name=current,proto3" json:"current,omitempty"`
 	// Absent if there are too few operator decisions.
-	Proposal      *ThresholdOutcome `protobuf:"bytes,4,opt,name=proposal,proto3" json:"proposal,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Proposal *ThresholdOutcome `protobuf:"bytes,4,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	// The confirmed defect with the lowest score that the current thresholds call; absent if there is none. It may be
+	// older than parts, or scored by an earlier version of the model.
+	WeakestConfirmed *ConfirmedDefect `protobuf:"bytes,5,opt,name=weakest_confirmed,json=weakestConfirmed,proto3" json:"weakest_confirmed,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ClassScores) Reset() {
@@ -313,6 +316,66 @@ func (x *ClassScores) GetProposal() *ThresholdOutcome {
 	return nil
 }
 
+func (x *ClassScores) GetWeakestConfirmed() *ConfirmedDefect {
+	if x != nil {
+		return x.WeakestConfirmed
+	}
+	return nil
+}
+
+type ConfirmedDefect struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of its result.
+	Result        string  `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
+	Score         float64 `protobuf:"fixed64,2,opt,name=score,proto3" json:"score,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmedDefect) Reset() {
+	*x = ConfirmedDefect{}
+	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmedDefect) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmedDefect) ProtoMessage() {}
+
+func (x *ConfirmedDefect) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmedDefect.ProtoReflect.Descriptor instead.
+func (*ConfirmedDefect) Descriptor() ([]byte, []int) {
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ConfirmedDefect) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *ConfirmedDefect) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
 // What decides a part's verdict under any thresholds of one class. A score of -1 was not recorded.
 type ScoredPart struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -338,7 +401,7 @@ type ScoredPart struct {
 
 func (x *ScoredPart) Reset() {
 	*x = ScoredPart{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -350,7 +413,7 @@ func (x *ScoredPart) String() string {
 func (*ScoredPart) ProtoMessage() {}
 
 func (x *ScoredPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[4]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -363,7 +426,7 @@ func (x *ScoredPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScoredPart.ProtoReflect.Descriptor instead.
 func (*ScoredPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ScoredPart) GetId() string {
@@ -454,7 +517,7 @@ type ThresholdOutcome struct {
 
 func (x *ThresholdOutcome) Reset() {
 	*x = ThresholdOutcome{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -466,7 +529,7 @@ func (x *ThresholdOutcome) String() string {
 func (*ThresholdOutcome) ProtoMessage() {}
 
 func (x *ThresholdOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[5]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -479,7 +542,7 @@ func (x *ThresholdOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ThresholdOutcome.ProtoReflect.Descriptor instead.
 func (*ThresholdOutcome) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ThresholdOutcome) GetThresholds() *Thresholds {
@@ -566,14 +629,16 @@ type SaveThresholdsRequest struct {
 	// Required.
 	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Check everything and write nothing.
-	DryRun        bool `protobuf:"varint,8,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,8,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION.
+	AcceptMissed  bool `protobuf:"varint,9,opt,name=accept_missed,json=acceptMissed,proto3" json:"accept_missed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SaveThresholdsRequest) Reset() {
 	*x = SaveThresholdsRequest{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +650,7 @@ func (x *SaveThresholdsRequest) String() string {
 func (*SaveThresholdsRequest) ProtoMessage() {}
 
 func (x *SaveThresholdsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[6]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +663,7 @@ func (x *SaveThresholdsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveThresholdsRequest.ProtoReflect.Descriptor instead.
 func (*SaveThresholdsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SaveThresholdsRequest) GetRecipe() string {
@@ -657,6 +722,13 @@ func (x *SaveThresholdsRequest) GetDryRun() bool {
 	return false
 }
 
+func (x *SaveThresholdsRequest) GetAcceptMissed() bool {
+	if x != nil {
+		return x.AcceptMissed
+	}
+	return false
+}
+
 type SaveThresholdsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Within recipes.dir.
@@ -675,7 +747,7 @@ type SaveThresholdsResponse struct {
 
 func (x *SaveThresholdsResponse) Reset() {
 	*x = SaveThresholdsResponse{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +759,7 @@ func (x *SaveThresholdsResponse) String() string {
 func (*SaveThresholdsResponse) ProtoMessage() {}
 
 func (x *SaveThresholdsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[7]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +772,7 @@ func (x *SaveThresholdsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveThresholdsResponse.ProtoReflect.Descriptor instead.
 func (*SaveThresholdsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SaveThresholdsResponse) GetFile() string {
@@ -749,7 +821,7 @@ type ApplyThresholdsRequest struct {
 
 func (x *ApplyThresholdsRequest) Reset() {
 	*x = ApplyThresholdsRequest{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[8]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -761,7 +833,7 @@ func (x *ApplyThresholdsRequest) String() string {
 func (*ApplyThresholdsRequest) ProtoMessage() {}
 
 func (x *ApplyThresholdsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[8]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -774,7 +846,7 @@ func (x *ApplyThresholdsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyThresholdsRequest.ProtoReflect.Descriptor instead.
 func (*ApplyThresholdsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ApplyThresholdsRequest) GetChange() *SaveThresholdsRequest {
@@ -799,7 +871,7 @@ type ApplyThresholdsResponse struct {
 
 func (x *ApplyThresholdsResponse) Reset() {
 	*x = ApplyThresholdsResponse{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[9]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +883,7 @@ func (x *ApplyThresholdsResponse) String() string {
 func (*ApplyThresholdsResponse) ProtoMessage() {}
 
 func (x *ApplyThresholdsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[9]
+	mi := &file_assay_v1_thresholds_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +896,7 @@ func (x *ApplyThresholdsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyThresholdsResponse.ProtoReflect.Descriptor instead.
 func (*ApplyThresholdsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{10}
 }
 
 var File_assay_v1_thresholds_proto protoreflect.FileDescriptor
@@ -850,12 +922,16 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"not_judged\x18\x06 \x01(\x05R\tnotJudged\x12\x1f\n" +
 	"\vother_model\x18\a \x01(\x05R\n" +
 	"otherModel\x12%\n" +
-	"\x0eother_settings\x18\b \x01(\x05R\rotherSettings\"\xbd\x01\n" +
+	"\x0eother_settings\x18\b \x01(\x05R\rotherSettings\"\x85\x02\n" +
 	"\vClassScores\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12*\n" +
 	"\x05parts\x18\x02 \x03(\v2\x14.assay.v1.ScoredPartR\x05parts\x124\n" +
 	"\acurrent\x18\x03 \x01(\v2\x1a.assay.v1.ThresholdOutcomeR\acurrent\x126\n" +
-	"\bproposal\x18\x04 \x01(\v2\x1a.assay.v1.ThresholdOutcomeR\bproposal\"\x8d\x02\n" +
+	"\bproposal\x18\x04 \x01(\v2\x1a.assay.v1.ThresholdOutcomeR\bproposal\x12F\n" +
+	"\x11weakest_confirmed\x18\x05 \x01(\v2\x19.assay.v1.ConfirmedDefectR\x10weakestConfirmed\"?\n" +
+	"\x0fConfirmedDefect\x12\x16\n" +
+	"\x06result\x18\x01 \x01(\tR\x06result\x12\x14\n" +
+	"\x05score\x18\x02 \x01(\x01R\x05score\"\x8d\x02\n" +
 	"\n" +
 	"ScoredPart\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -882,7 +958,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\rfalse_rejects\x18\b \x01(\x05R\ffalseRejects\x12\x14\n" +
 	"\x05saved\x18\t \x01(\x05R\x05saved\x12-\n" +
 	"\x12undecided_released\x18\n" +
-	" \x01(\x05R\x11undecidedReleased\"\xf7\x01\n" +
+	" \x01(\x05R\x11undecidedReleased\"\x9c\x02\n" +
 	"\x15SaveThresholdsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12!\n" +
@@ -893,7 +969,8 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"thresholds\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x17\n" +
-	"\adry_run\x18\b \x01(\bR\x06dryRun\"\x94\x01\n" +
+	"\adry_run\x18\b \x01(\bR\x06dryRun\x12#\n" +
+	"\raccept_missed\x18\t \x01(\bR\facceptMissed\"\x94\x01\n" +
 	"\x16SaveThresholdsResponse\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x14\n" +
 	"\x05lines\x18\x02 \x01(\tR\x05lines\x12\x18\n" +
@@ -921,46 +998,48 @@ func file_assay_v1_thresholds_proto_rawDescGZIP() []byte {
 	return file_assay_v1_thresholds_proto_rawDescData
 }
 
-var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_assay_v1_thresholds_proto_goTypes = []any{
 	(*Thresholds)(nil),              // 0: assay.v1.Thresholds
 	(*GetScoresRequest)(nil),        // 1: assay.v1.GetScoresRequest
 	(*GetScoresResponse)(nil),       // 2: assay.v1.GetScoresResponse
 	(*ClassScores)(nil),             // 3: assay.v1.ClassScores
-	(*ScoredPart)(nil),              // 4: assay.v1.ScoredPart
-	(*ThresholdOutcome)(nil),        // 5: assay.v1.ThresholdOutcome
-	(*SaveThresholdsRequest)(nil),   // 6: assay.v1.SaveThresholdsRequest
-	(*SaveThresholdsResponse)(nil),  // 7: assay.v1.SaveThresholdsResponse
-	(*ApplyThresholdsRequest)(nil),  // 8: assay.v1.ApplyThresholdsRequest
-	(*ApplyThresholdsResponse)(nil), // 9: assay.v1.ApplyThresholdsResponse
-	(*RecipeRef)(nil),               // 10: assay.v1.RecipeRef
-	(*ModelRef)(nil),                // 11: assay.v1.ModelRef
-	(Verdict)(0),                    // 12: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),   // 13: google.protobuf.Timestamp
+	(*ConfirmedDefect)(nil),         // 4: assay.v1.ConfirmedDefect
+	(*ScoredPart)(nil),              // 5: assay.v1.ScoredPart
+	(*ThresholdOutcome)(nil),        // 6: assay.v1.ThresholdOutcome
+	(*SaveThresholdsRequest)(nil),   // 7: assay.v1.SaveThresholdsRequest
+	(*SaveThresholdsResponse)(nil),  // 8: assay.v1.SaveThresholdsResponse
+	(*ApplyThresholdsRequest)(nil),  // 9: assay.v1.ApplyThresholdsRequest
+	(*ApplyThresholdsResponse)(nil), // 10: assay.v1.ApplyThresholdsResponse
+	(*RecipeRef)(nil),               // 11: assay.v1.RecipeRef
+	(*ModelRef)(nil),                // 12: assay.v1.ModelRef
+	(Verdict)(0),                    // 13: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),   // 14: google.protobuf.Timestamp
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
-	10, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
-	11, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
+	11, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
+	12, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
 	3,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
-	4,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
-	5,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
-	5,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
-	12, // 6: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
-	0,  // 7: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
-	0,  // 8: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	6,  // 9: assay.v1.ApplyThresholdsRequest.change:type_name -> assay.v1.SaveThresholdsRequest
-	13, // 10: assay.v1.ApplyThresholdsRequest.at:type_name -> google.protobuf.Timestamp
-	1,  // 11: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	6,  // 12: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	8,  // 13: assay.v1.ThresholdService.ApplyThresholds:input_type -> assay.v1.ApplyThresholdsRequest
-	2,  // 14: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	7,  // 15: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	9,  // 16: assay.v1.ThresholdService.ApplyThresholds:output_type -> assay.v1.ApplyThresholdsResponse
-	14, // [14:17] is the sub-list for method output_type
-	11, // [11:14] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	5,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
+	6,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
+	6,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
+	4,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
+	13, // 7: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
+	0,  // 8: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
+	0,  // 9: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
+	7,  // 10: assay.v1.ApplyThresholdsRequest.change:type_name -> assay.v1.SaveThresholdsRequest
+	14, // 11: assay.v1.ApplyThresholdsRequest.at:type_name -> google.protobuf.Timestamp
+	1,  // 12: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
+	7,  // 13: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	9,  // 14: assay.v1.ThresholdService.ApplyThresholds:input_type -> assay.v1.ApplyThresholdsRequest
+	2,  // 15: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
+	8,  // 16: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	10, // 17: assay.v1.ThresholdService.ApplyThresholds:output_type -> assay.v1.ApplyThresholdsResponse
+	15, // [15:18] is the sub-list for method output_type
+	12, // [12:15] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_thresholds_proto_init() }
@@ -975,7 +1054,7 @@ func file_assay_v1_thresholds_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_thresholds_proto_rawDesc), len(file_assay_v1_thresholds_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

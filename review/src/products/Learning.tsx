@@ -16,7 +16,6 @@ export function Learning({ product, who, onChanged }: { product: Product; who: s
     <div className="choices"><p>{p.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
       <button className={report?.version ? 'plain' : 'go'} disabled={request.busy} onClick={learn}>{p.learn}</button></div>
     {product.retracted > 0 && <p className="hint">{p.retractedNow(product.retracted)}</p>}
-    {product.lastAuto && <p className="dim">{product.lastAuto}</p>}
     <p role="status">{request.busy ? p.working : activated === version ? <Mark verdict="PASS">{p.activated(version)}</Mark>
       : report && <Mark verdict={report.version ? 'PASS' : report.lost.length ? 'FAIL' : 'REVIEW'}>{p.outcome[report.outcome]}</Mark>}</p>
     {report && <>

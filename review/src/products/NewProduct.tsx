@@ -29,12 +29,16 @@ export function NewProduct({ shown, who, refusal, onCreated }: { shown: boolean;
   const p = useText(), request = useRequest(), cameras = useCameras(shown), picker = useRef<HTMLInputElement>(null)
   const [name, setName] = useState(''), [cameraLabel, setCameraLabel] = useState(''), [problem, setProblem] = useState('')
   const [samples, setSamples] = useState<Sample[]>([]), [ignore, setIgnore] = useState<Box[]>([]), [grade, setGrade] = useState('standard')
-  const [check, setCheck] = useState<{ of: string; byId: Map<number, ScreenedImage> }>()
+  const [check, setCheck] = useState<{ of: string; byId: Map<number, ScreenedImage>; hidden: number }>()
+  const [acceptedSelection, setAcceptedSelection] = useState('')
 
   const camera = cameras.get(cameraLabel)
   const chosen = samples.filter(s => s.good).sort((a, b) => Number(b.source instanceof File) - Number(a.source instanceof File))
   const selection = JSON.stringify([chosen.map(s => s.id), ignore, grade]), checked = check?.of === selection
   const warnings = (s: Sample) => check?.byId.get(s.id)?.warnings.length ?? 0, warned = chosen.filter(warnings).length
+  const hidden = checked ? check.hidden : 0
+  const acceptHidden = hidden > 0 && acceptedSelection === selection
+  const mustAccept = hidden > 0 && !acceptHidden
   const complete = validName.test(name) && chosen.length >= 3
 
   const add = (s: Sample) => setSamples(all => [...all, s])
@@ -45,9 +49,10 @@ export function NewProduct({ shown, who, refusal, onCreated }: { shown: boolean;
   }
   const submit = () => request.run(async () => {
     const place = camera && { line: camera.line, station: camera.station }
-    const made = await api.create({ name, grade, place, images: chosen.map(s => s.source), ignore, by: who }, checked ? 'accept_warnings' : 'dry_run')
+    const draft = { name, grade, place, images: chosen.map(s => s.source), ignore, acceptHidden, by: who }
+    const made = await api.create(draft, checked ? 'accept_warnings' : 'dry_run')
     if (checked) onCreated({ ...made, name, images: chosen.map((sample, i) => ({ sample, screened: made.images[i] })) })
-    else setCheck({ of: selection, byId: new Map(chosen.map((s, i) => [s.id, made.images[i]])) })
+    else setCheck({ of: selection, byId: new Map(chosen.map((s, i) => [s.id, made.images[i]])), hidden: made.hidden })
   })
 
   return <div className="draft" hidden={!shown} onDragOver={e => e.preventDefault()}
@@ -67,6 +72,9 @@ export function NewProduct({ shown, who, refusal, onCreated }: { shown: boolean;
               <option value="standard">{p.standard}</option><option value="fast">{p.fast}</option><option value="fine">{p.fine}</option></select></label>
           </section>
           {chosen[0] && <section className="card"><h2>{p.regions}</h2><p className="dim">{p.regionsHow}</p>
+            {hidden > 0 && <label className="check hint">
+              <input type="checkbox" checked={acceptHidden} onChange={e => setAcceptedSelection(e.target.checked ? selection : '')} />
+              {p.acceptHidden(Math.round(100 * hidden))}</label>}
             <Regions sample={chosen[0]} boxes={ignore} onChange={setIgnore} /></section>}
         </div>
         <section className="card">
@@ -85,8 +93,8 @@ export function NewProduct({ shown, who, refusal, onCreated }: { shown: boolean;
     </div>
     <div className="actions">
       <p className="error" role="alert">{request.error}</p>
-      <p className="grow" role="status">{request.busy ? p.working : !complete ? p.needs : !checked ? '' : warned ? p.warned(warned) : p.allAlike}</p>
-      <button className="go" disabled={!complete || request.busy || !!refusal} onClick={submit}>{!checked ? p.check : warned ? p.createAnyway : p.create}</button>
+      <p className="grow" role="status">{request.busy ? p.working : !complete ? p.needs : !checked ? '' : mustAccept ? p.hidesMost : warned ? p.warned(warned) : p.allAlike}</p>
+      <button className="go" disabled={!complete || request.busy || !!refusal || mustAccept} onClick={submit}>{!checked ? p.check : warned ? p.createAnyway : p.create}</button>
     </div>
   </div>
 }

@@ -14,7 +14,6 @@ export function ProductView({ shown, product, created, who, onChanged }: Props) 
   const p = useText()
   const facts = [
     [p.activeVersion, product.model.version], [p.trainingImages, product.images], [p.recipes, product.recipes.join(', ')],
-    [p.activation, product.auto ? p.auto : p.manual],
   ]
   return <div className="sheet">
     <h1>{product.model.name}</h1>

@@ -10,7 +10,7 @@ export interface Place { line: string; station: string }
 /** A dropped file, or the result id of a camera's frame. */
 export type ImageSource = File | string
 
-export interface Draft { name: string; grade: string; place?: Place; images: ImageSource[]; ignore: Box[]; by: string }
+export interface Draft { name: string; grade: string; place?: Place; images: ImageSource[]; ignore: Box[]; acceptHidden: boolean; by: string }
 
 const post = <T>(url: string, body: BodyInit) => ask<T>(url, { method: 'POST', body }, trainingTimeout)
 
@@ -24,6 +24,7 @@ export const api = {
   create(d: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreatedProduct> {
     const form = new FormData(), grade: Record<string, string> = d.grade === 'fast' ? { size: '256' } : { grade: d.grade }
     for (const [key, value] of Object.entries({ name: d.name, ...grade, by: d.by, ...d.place, [mode]: 'true' })) form.append(key, value)
+    if (d.acceptHidden) form.append('accept_hidden', 'true')
     for (const b of d.ignore) form.append('ignore', [b.x1, b.y1, b.x2, b.y2].join())
     for (const image of d.images) form.append(typeof image === 'string' ? 'result' : 'image', image)
     return post('/v1/products', form)

@@ -3,23 +3,25 @@ import { useRequest } from '../products/hooks.ts'
 import { api, type Report, type Saved } from './api.ts'
 import { Chart } from './Chart.tsx'
 import { Figures, risks } from './Figures.tsx'
-import { asYAML, never, outcome, same, type Thresholds } from './outcome.ts'
+import { asYAML, never, outcome, reaches, same, type Thresholds } from './outcome.ts'
 import { useText } from './text.ts'
 
 interface Props { report: Report; lowest: number; who: string; maySave: boolean; onSaved(s: Saved): void }
 
 /** The draft of one class. It belongs to one revision and model version: key it by both. */
 export function Editor({ report, lowest, who, maySave, onSaved }: Props) {
-  const x = useText(), [{ parts, current: { thresholds: now }, proposal, class: name }] = report.classes
+  const x = useText(), [{ parts, current: { thresholds: now }, proposal, weakestConfirmed, class: name }] = report.classes
   const [draft, setDraft] = useState(now), [reason, setReason] = useState(''), [accepted, setAccepted] = useState<Thresholds>()
   const { busy, error, run } = useRequest()
   const before = useMemo(() => outcome(parts, now, now), [parts, now]), after = useMemo(() => outcome(parts, now, draft), [parts, now, draft])
   const worse = risks.flatMap(r => (after[r].length > before[r].length ? [`${x.figure[r]} +${after[r].length - before[r].length}`] : []))
   if (after.pass.length < before.pass.length) worse.push(`${x.figure.pass} −${before.pass.length - after.pass.length}`)
+  const missesConfirmed = !!weakestConfirmed && !reaches(weakestConfirmed.score, draft.reviewAt)
+  if (missesConfirmed) worse.push(x.confirmedPasses(weakestConfirmed.score.toFixed(2)))
   const ready = !busy && !same(draft, now) && reason.trim() !== '' && (worse.length === 0 || accepted === draft)
   const save = (e: FormEvent) => {
     e.preventDefault()
-    run(async () => onSaved(await api.save(report, draft, who, reason)))
+    run(async () => onSaved(await api.save(report, draft, who, reason, missesConfirmed && accepted === draft)))
   }
   return <div className="editor">
     <div>

@@ -10,7 +10,10 @@ export interface ListedRecipe { ref: RecipeRef; reportAt: number; classes: Recor
 export interface Report {
   recipe: RecipeRef
   model: { name: string; version: string; digest: string }
-  classes: { class: string; parts: ScoredPart[]; current: { thresholds: Thresholds }; proposal: { thresholds: Thresholds } | null }[]
+  classes: {
+    class: string; parts: ScoredPart[]; current: { thresholds: Thresholds }; proposal: { thresholds: Thresholds } | null
+    weakestConfirmed: { result: string; score: number } | null
+  }[]
   history: string[]
   parts: number; notJudged: number; otherModel: number; otherSettings: number
 }
@@ -26,8 +29,10 @@ export const api = {
   recipes: async () => (await ask<{ recipes: ListedRecipe[] }>('/v1/recipes')).recipes,
   scores: (recipe: string, name: string, last: string) =>
     ask<Report>(`${url(recipe)}/scores?${new URLSearchParams({ class: name, last })}`, undefined, timeout),
-  save: (seen: Report, thresholds: Thresholds, by: string, reason: string) => ask<Saved>(`${url(seen.recipe.name)}/thresholds`, {
+  save: (seen: Report, thresholds: Thresholds, by: string, reason: string, acceptMissed: boolean) => ask<Saved>(`${url(seen.recipe.name)}/thresholds`, {
     method: 'POST',
-    body: JSON.stringify({ digest: seen.recipe.digest, modelDigest: seen.model.digest, class: seen.classes[0].class, thresholds, by, reason }),
+    body: JSON.stringify({
+      digest: seen.recipe.digest, modelDigest: seen.model.digest, class: seen.classes[0].class, thresholds, by, reason, acceptMissed,
+    }),
   }, timeout),
 }

@@ -14,7 +14,7 @@ export interface ScoredPart {
 export const never = 2
 
 /** The node compares in float32, as models compute. */
-const reaches = (score: number, threshold: number) => Math.fround(score) >= Math.fround(threshold)
+export const reaches = (score: number, threshold: number) => Math.fround(score) >= Math.fround(threshold)
 
 function verdict(p: ScoredPart, t: Thresholds): 'pass' | 'review' | 'fail' {
   if (reaches(p.score, t.rejectAt) || reaches(p.countScore, t.reviewAt) || p.others.endsWith('FAIL')) return 'fail'

@@ -1,0 +1,156 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	// A check reads all decisions, so the pause after it grows with the time that it took.
+	pauseFactor        = 30
+	minPause, maxPause = 2 * time.Second, 5 * time.Minute
+
+	// replacedFor is how long a replaced version is still watched: the parts that it passed are still in the plant.
+	replacedFor = 7 * 24 * time.Hour
+	maxPassed   = 1000 // frames that are read for a warning
+	maxNamed    = 10   // images or parts that a warning names
+)
+
+// Warnings names each version that learned an image as good whose decision was since withdrawn or contradicted, and the
+// parts that it passed. It returns what WatchContradictions found last, and never waits.
+func (s *Service) Warnings() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.warnings)
+}
+
+// WatchContradictions keeps Warnings up to date until ctx ends. After a failed check they stay as they are.
+func (s *Service) WatchContradictions(ctx context.Context) {
+	failing := false
+	for {
+		start := time.Now()
+		err := inspection.Guard(func() error { return s.checkContradictions(ctx) })
+		if err != nil && !failing && ctx.Err() == nil {
+			s.deps.Log.WarnContext(ctx, "training images cannot be checked against later decisions", "error", err)
+		}
+		failing = err != nil
+		if pause(ctx, min(max(pauseFactor*time.Since(start), minPause), maxPause)) != nil {
+			return
+		}
+	}
+}
+
+func (s *Service) checkContradictions(ctx context.Context) error {
+	var warnings []string
+	for _, v := range s.watchedVersions() {
+		training := trainingOf(v.model)
+		frames, err := s.decisions(ctx, v.product, training)
+		if err != nil {
+			return err
+		}
+		if images := newPlan(training, frames, false).contradicted; len(images) > 0 {
+			warnings = append(warnings, s.contradictionWarning(ctx, v, images))
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.warnings = warnings
+	return nil
+}
+
+// watchedVersion is a taught version with all recipes of its model.
+type watchedVersion struct {
+	product
+	inUse bool // false: it was replaced within replacedFor
+}
+
+// watchedVersions returns the taught versions that a recipe uses, pinned ones too, and those that were replaced lately.
+func (s *Service) watchedVersions() (watched []watchedVersion) {
+	all := s.deps.Catalog.Recipes()
+	for _, name := range s.deps.Models.Names() {
+		recipes := map[string]*inspection.Recipe{}
+		inUse := map[string]bool{} // by version
+		for _, a := range s.deps.Models.History(name) {
+			if a.From != "" && time.Since(a.At) < replacedFor {
+				inUse[a.From] = false
+			}
+		}
+		for _, r := range all {
+			if r.Recipe.Model.Name == name {
+				recipes[r.Recipe.Name] = r.Recipe
+				inUse[r.Model.Version] = true
+			}
+		}
+		delete(inUse, "") // of a recipe whose model is not loaded
+		for _, version := range slices.Sorted(maps.Keys(inUse)) {
+			// A version that was removed or is broken has no training images to check.
+			if m, err := s.deps.Models.Get(name, version); err == nil && len(m.TrainingImages()) > 0 {
+				watched = append(watched, watchedVersion{product{model: m, recipes: recipes}, inUse[version]})
+			}
+		}
+	}
+	return watched
+}
+
+func (s *Service) contradictionWarning(ctx context.Context, v watchedVersion, images []models.TrainingImage) string {
+	ref := v.model.Ref
+	var sources []string
+	for _, im := range images {
+		if im.Result == "" {
+			sources = append(sources, im.File)
+		} else {
+			sources = append(sources, "result "+string(im.Result))
+		}
+	}
+	text := fmt.Sprintf("model %s@%s learned %s as good, and that was since withdrawn or contradicted. ",
+		ref.Name, ref.Version, nameSome(sources))
+	if v.inUse {
+		text += fmt.Sprintf("It may pass such defects: roll it back, or run 'assayd learn %s --activate'. ", ref.Name)
+	} else {
+		text += "It has been replaced. "
+	}
+	list := fmt.Sprintf("'assay results --model %s --model-version %s --verdict PASS'", ref.Name, ref.Version)
+	switch passed, complete, err := s.passedParts(ctx, ref); {
+	case err != nil:
+		return text + "Check the parts that it passed: " + list + " lists them"
+	case !complete:
+		return text + fmt.Sprintf("Check the parts that it passed, the last being %s; %s lists all",
+			nameSome(passed), list)
+	case len(passed) > 0:
+		return text + fmt.Sprintf("Check the parts that it passed: %s; %s lists them", nameSome(passed), list)
+	}
+	return text + "No part that it passed is waiting for a check"
+}
+
+// passedParts returns the serials, newest first, that a version passed and that no operator has decided. A frame
+// without a serial is named by its result. complete is false if there are older frames.
+func (s *Service) passedParts(
+	ctx context.Context, ref inspection.ModelRef,
+) (serials []string, complete bool, err error) {
+	page, err := s.deps.Results.List(ctx, inspection.Query{
+		Model: ref.Name, ModelVersion: ref.Version, Verdicts: []inspection.Verdict{inspection.Pass}, Limit: maxPassed,
+	})
+	for _, r := range page.Results {
+		serial := cmp.Or(r.Frame.Serial, "result "+string(r.ID))
+		if r.Effective.Source == inspection.SourceModel && !slices.Contains(serials, serial) {
+			serials = append(serials, serial)
+		}
+	}
+	return serials, page.Next == "", err
+}
+
+// nameSome joins the first names, and counts the others.
+func nameSome(names []string) string {
+	if len(names) <= maxNamed {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+}

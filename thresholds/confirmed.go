@@ -1,0 +1,57 @@
+package thresholds
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+)
+
+// maxDefective is how many of the latest frames that operators found defective guard a threshold.
+const maxDefective = 1000
+
+// weakestConfirmed returns, by class, the confirmed defect with the lowest score that the recipe calls now. Unlike the
+// chart it looks beyond the last parts and at earlier versions of the model: a quiet week or an activation must not
+// switch the guard off.
+func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*inspection.ConfirmedDefect, error) {
+	results, err := s.deps.Parts.Decided(ctx, r.recipe.Name, inspection.Fail, maxDefective)
+	if err != nil {
+		return nil, fmt.Errorf("read the confirmed defects: %w", err)
+	}
+	weakest := map[string]*inspection.ConfirmedDefect{}
+	for _, result := range results {
+		scored := truth.Scored(result)
+		if scored < 0 || result.Judgements[scored].Model.Name != r.recipe.Model.Name {
+			continue
+		}
+		f, _ := r.frame(result, r.recipe) // a defect counts also where tighter image limits would refuse its image
+		r.locate([]frame{f})
+		for _, c := range f.candidates {
+			defect := inspection.ConfirmedDefect{Result: result.ID, Score: c.Score}
+			known := weakest[c.key]
+			if c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key)) && (known == nil || c.Score < known.Score) {
+				weakest[c.key] = &defect
+			}
+		}
+	}
+	return weakest, nil
+}
+
+// checkConfirmed refuses a change after which a confirmed defect would no longer be called, unless that is accepted.
+func (s *Service) checkConfirmed(ctx context.Context, c inspection.ThresholdChange) error {
+	now, _, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
+	if err != nil || c.AcceptMissed || c.To.ReviewAt <= thresholdsOf(now.Recipe, c.Class).ReviewAt {
+		return err
+	}
+	weakest, err := s.weakestConfirmed(ctx, newReplay(now.Recipe))
+	if err != nil {
+		return err
+	}
+	if defect := weakest[c.Class]; defect != nil && !defect.CalledBy(c.To) {
+		return fmt.Errorf("%w: review_at %g is above a confirmed defect, which scored %.3f in result %s, so such parts "+
+			"would pass: choose a lower value; or reload the page and accept that (API: accept_missed)",
+			inspection.ErrRefused, c.To.ReviewAt, defect.Score, defect.Result)
+	}
+	return nil
+}
