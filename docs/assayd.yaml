@@ -217,6 +217,13 @@ parts:
   # How many runs a serial may have at one station within 10 minutes. Beyond that it is treated as a reader's
   # error text: the interlock refuses it, and status warns. 0: any number.
   max_runs: 8
+  # How many retests may clear a called defect without a recorded repair. Each must be taken at least 10 s after
+  # the run before it. A retest never clears an operator's rejection or a hold. 0: every defect needs a repair
+  # or a false call.
+  max_retests: 0
+  # Stations, each as LINE/STATION, whose serials are the ids of reusable carriers. There each run is a new
+  # part, so a bad part passes if it is measured again until an image is good.
+  carrier_stations: []
   # Stations, each as LINE/STATION, at which several cameras take the same view on purpose. There a PASS of one
   # camera replaces an earlier FAIL of another.
   shared_stations: []
