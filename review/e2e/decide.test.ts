@@ -1,9 +1,15 @@
 // An operator's shift on a demo, in a real browser: every board that is not PASS is decided by keyboard, with an undo
 // and a reload in between; then nothing is open, and the node has the words that were meant.
+import { execFile } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { textsFor } from '../src/text.ts'
 import type { Result } from '../src/wire.ts'
-import { listed, newPage, patience, press, startDemo, type Demo } from './demo.ts'
+import { audit } from './audit.ts'
+import { board, listed, newPage, patience, press, startDemo, type Demo } from './demo.ts'
 
 let demo: Demo
 /** More for figures of a whole shift: REVIEW_BOARDS=200 scripts/web.sh e2e decide. */
@@ -88,6 +94,72 @@ test('all boards of the demo are decided by keyboard', async () => {
   }
   expect(faults).toEqual([])
 })
+
+test('a good image clears a failed board only after a repair on the page', async () => {
+  const t = textsFor('en', board)
+  const [failed] = (await listed(demo, 'verdict=FAIL')).results
+  const { serial } = failed.frame!
+  const { line, station } = failed.key!
+  const query = new URLSearchParams({ serial, line, station })
+  const interlock = async () => (await fetch(`${demo.address}v1/interlock?${query}`)).status
+  const retest = await measureGood(failed, 'second')
+  expect(await interlock()).toBe(409)
+
+  const page = await newPage(demo, 'Li Na', { viewport: { width: 1280, height: 860 } })
+  const button = (name: string) => page.getByRole('button', { name, exact: true })
+  await page.goto(`${demo.address}?lang=en&theme=dark#results?id=${retest.id}`)
+  const link = page.getByRole('link', { name: 'This board does not pass: run 1' })
+  expect(await link.getAttribute('href')).toContain(failed.id)
+
+  // The node records the first attempt, and its answer is lost.
+  await page.route('**/v1/repairs', route => route.fetch().then(() => route.abort()), { times: 1 })
+  await button(t.recordRepair).click()
+  await page.getByLabel(t.repairCode).fill('RESOLDER')
+  await page.locator('dialog').getByLabel(t.note).fill('U7, pin 3')
+  await button(t.record).click()
+  await page.getByText(t.repairUnconfirmed).waitFor()
+  await auditBothLooks(page, 'repair form')
+  await button(t.record).click()
+  await page.locator('dialog').waitFor({ state: 'detached' })
+  await page.getByText(t.measureAgain).waitFor()
+  expect(await page.locator('.repairs li').allTextContents()).toEqual([expect.stringMatching(/^RESOLDERLi Na.*pin 3$/)])
+  await auditBothLooks(page, 'repaired')
+  expect(await interlock()).toBe(409)
+
+  await measureGood(failed, 'third')
+  expect(await interlock()).toBe(200)
+  await link.waitFor({ state: 'detached' })
+  expect(await page.locator('button.repair').count()).toBe(0)
+  await page.context().close()
+})
+
+/** Sends the template of a result as a new run of its part, and returns the result. */
+async function measureGood({ frame, key, judgements }: Result, run: string): Promise<Result> {
+  const { serial, view, reference } = frame!
+  const { name, revision } = judgements[0].recipe!
+  const template = await fetch(`${demo.address}v1/recipes/${name}/revisions/${revision}/references/${reference}`)
+  const file = join(demo.dir, `${serial}.png`)
+  // The node would ignore a copy of a file, and take the same pixels from the same camera for a frozen one.
+  writeFileSync(file, Buffer.concat([await template.bytes(), Buffer.from(run)]))
+  const { line, station } = key!
+  const flags = { addr: demo.grpc, recipe: name, line, station, camera: run, view, reference, run }
+  await promisify(execFile)('../bin/assay', ['stream', ...Object.entries(flags).map(([k, v]) => `--${k}=${v}`), file])
+  const [result] = (await listed(demo, `serial=${serial}`)).results
+  expect(result.effective!.verdict).toBe('VERDICT_PASS')
+  return result
+}
+
+/** Audits the page in English on the dark theme, and in Chinese on the light one. */
+async function auditBothLooks(page: Page, view: string): Promise<void> {
+  for (const language of ['en', 'zh'] as const) {
+    const folder = process.env.REVIEW_SCREENSHOTS
+    if (folder) await page.screenshot({ path: `${folder}/${view} ${language}.png` })
+    expect.soft(await audit(page), `${view}, ${language}`).toEqual([])
+    for (const tool of ['theme', 'language'] as const) { // also behind a dialog
+      await page.getByRole('button', { name: textsFor(language)[tool], exact: true }).dispatchEvent('click')
+    }
+  }
+}
 
 let keys = 0
 

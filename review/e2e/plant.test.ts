@@ -135,6 +135,7 @@ describe.skipIf(!full)('a product without a template', () => {
     await page.reload()
     const { left, results: [last] } = await listed({ address }, 'open=true&lot=A'), repaired = last.frame!.serial
     await until(() => page.locator('.item').count()).toBe(left)
+    await assay('parts', 'repair', repaired, '--by', 'Li Na')
     await inspect(Number(repaired.slice(3)), [good[1]], '--run', 'second')
     await until(() => page.getByTestId('left').textContent()).toBe(`${left - 1}`)
     await page.getByLabel(t.findSerial).fill(repaired)

@@ -46,9 +46,9 @@ export function App({ station }: { station: Station }) {
   const { language } = settings, noun = station.recipeOf(s.current)?.noun
   const t = useMemo(() => textsFor(language, noun), [language, noun])
   const shared = useMemo<Shared>(() => ({
-    station, s, t, language, engineer: isEngineer(me), mayDecide: mayDecide(me),
+    station, s, t, language, engineer: isEngineer(me), mayDecide: mayDecide(me), who,
     name: (b, c) => label(station.recipeOf(b)?.classes[c]?.labels, language, c),
-  }), [station, s, t, language, me])
+  }), [station, s, t, language, me, who])
 
   const stale = s.stale.at(0), staleBoard = stale && s.queue.boards.find(b => b.id === stale.board)
   const close = () => setDialog('')

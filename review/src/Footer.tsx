@@ -13,7 +13,7 @@ export function Footer({ obey }: { obey(c: Command, at: number): void }) {
     {big({ do: 'false_call' }, 'f', 'F', t.false_call, t.thisDefect)}
     {big({ do: 'real' }, 'd', 'D', t.real, t.thisDefect)}
     {big({ do: 'inconclusive' }, 's', 'S', t.inconclusive, t.hold)}
-    {small({ do: 'judged_good' }, '⇧F', t.judged_good, off)}
+    {small({ do: 'judged_good' }, '⇧F', t.judged_good, off || s.current?.frozen)}
     {small({ do: 'judged_bad' }, '⇧D', t.judged_bad, off)}
     <span className="grow dim">{s.waiting ? t.sending(s.waiting) : ''}</span>
     <Notice />

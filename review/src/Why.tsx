@@ -4,6 +4,7 @@ import { authorOf, isOfCall, standing, verdictOf, type Board, type Call, type Wo
 import { useStation } from './context.ts'
 import { Places } from './Places.tsx'
 import { Mark, Said } from './icons.tsx'
+import { Repairs } from './Repairs.tsx'
 import { href } from './route.ts'
 import { causeOf, localTime } from './text.ts'
 
@@ -20,7 +21,12 @@ export function Why({ board, call }: { board: Board; call: number }) {
     {other && <p className="hint" role="status">{t.claimedBy(other)}</p>}
     {result.superseded && <p className="hint" role="status">{t.supersededLong}</p>}
     {whole?.kind === 'inconclusive' && <p className="hint">{t.heldBy(authorOf(board, whole) ?? '…', whole.comment)}</p>}
-    {c ? <Defect board={board} call={c} /> : <div><Mark verdict={board.verdict} /><h1>{frame?.serial || t.noSerial}</h1><p>{t.noDefects}</p></div>}
+    {c ? <Defect board={board} call={c} /> : <div>
+      <Mark verdict={board.verdict}>{board.verdict === 'PASS' ? t.goodImage : undefined}</Mark>
+      <h1>{frame?.serial || t.noSerial}</h1><p>{t.noDefects}</p>
+    </div>}
+    {board.frozen && <p className="hint">{t.frozen}</p>}
+    <Repairs key={board.id} board={board} />
     {open && calls.length > 0 && !calls.includes(undefined) && <p className="hint" role="status">{t.stillOpen}</p>}
     <section><List rows={[
       [t.serial, frame?.serial], [t.lot, frame?.lot], [t.order, frame?.workOrder], [t.view, frame?.view], [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],

@@ -45,6 +45,8 @@ export interface Board {
   decided: boolean
   /** True where nothing but called defects speaks against the board: with all of them false calls it passes. */
   explained: boolean
+  /** The camera repeated an earlier image, so the node refuses "good". As inspection.Result.Frozen has it. */
+  frozen: boolean
   received: number
   result: wire.Result
 }
@@ -64,6 +66,7 @@ export function toBoard(r: wire.Result): Board {
     decided: r.effective?.source === 'SOURCE_OPERATOR',
     explained: spoke.length > 0 && r.announced.every(a => a.source === 'SOURCE_MODEL') && spoke.every(j =>
       j.source === 'SOURCE_MODEL' && (verdictOf(j.verdict) === 'PASS' || (verdictOf(j.verdict) !== 'UNDETERMINED' && j.defects.some(d => d.called)))),
+    frozen: r.judgements.some(j => j.reason === 'REPEATED_IMAGE' || j.facts?.repeated),
     received: Date.parse(r.received ?? ''),
     result: r,
   }

@@ -12,6 +12,8 @@ export interface Shared {
   language: Language
   engineer: boolean
   mayDecide: boolean
+  /** The operator's name; empty until it is known. */
+  who: string
   /** What people call a class of this board's model. */
   name(b: Board, className: string): string
 }

@@ -1,7 +1,9 @@
 // The node's API as the page uses it: that of everybody else.
 import type { Word } from './board.ts'
 import { watch } from './stream.ts'
-import type { Box, BulkOutcome, BulkTarget, ClaimAnswer, GoodImage, ListMembers, ListResults, Recipe, Result } from './wire.ts'
+import type {
+  Box, BulkOutcome, BulkTarget, ClaimAnswer, GoodImage, ListMembers, ListResults, Part, Recipe, Repair, Result,
+} from './wire.ts'
 
 /** The node understood and will not do it, now or later. Every other error may pass. */
 export class Refused extends Error {
@@ -130,6 +132,19 @@ export const before = (r: Result, signal: AbortSignal) =>
 /** What else the node has of this serial: earlier runs and other views, newest first. */
 export const ofSerial = async (r: Result, signal: AbortSignal) =>
   r.frame?.serial ? (await list({ serial: r.frame.serial, page_size: '7' }, signal)).filter(o => o.id !== r.id).slice(0, 6) : []
+
+const partKey = (r: Result) => ({ serial: r.frame?.serial ?? '', line: r.key?.line ?? '', station: r.key?.station ?? '' })
+
+/** The last runs of a result's serial at its station, newest first. The result must have a serial. */
+export async function runsOf(r: Result, signal: AbortSignal): Promise<Part[]> {
+  const query = new URLSearchParams({ ...partKey(r), page_size: '50' })
+  return (await ask<{ parts: Part[] }>(`/v1/parts?${query}`, { signal })).parts
+}
+
+/** Records a repair of a result's part at its station. It may be repeated under the same id. */
+export async function recordRepair(r: Result, repair: Omit<Repair, 'at'>): Promise<void> {
+  await ask('/v1/repairs', { method: 'POST', body: JSON.stringify({ ...partKey(r), ...repair }) })
+}
 
 /** A part of the board's picture, or all of it, as every browser can show it, at most so many pixels wide. */
 export const viewURL = (id: string, width: number, box?: Box) =>

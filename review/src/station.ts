@@ -245,6 +245,7 @@ export class Station {
   say(kind: Kind, at: number, missed?: { class: string; code: string; box: Box }): void {
     const b = this.shot.current
     if (!b) return
+    if (kind === 'judged_good' && b.frozen) return this.tell('frozen')
     const ofCall = isOfCall(kind)
     const call = b.calls[this.call]
     if (ofCall && !call) return this.tell('noCall')

@@ -1,5 +1,5 @@
 // What the page says, in both languages. The type makes a missing sentence a fault of the build.
-import type { Result } from './wire.ts'
+import type { Result, StandingFinding } from './wire.ts'
 
 /** part is the recipe's noun. Plurals say "parts": a list may mix products. */
 const en = (part: string) => ({
@@ -9,7 +9,7 @@ const en = (part: string) => ({
   PASS: 'Pass', FAIL: 'Fail', REVIEW: 'Review', UNDETERMINED: 'Not judged',
   false_call: 'False call', real: 'Real defect', inconclusive: 'Unsure', judged_good: `Whole ${part} good`, judged_bad: `Whole ${part} bad`, escape: 'Missed defect', withdrawn: 'Taken back',
   thisDefect: 'this defect', hold: `hold the ${part}`, note: 'Note', undo: 'Undo', help: 'All keys', space: 'Space',
-  defects: `Defects of this ${part}`, noDefects: `No defect is called on this ${part}.`, defect: (n: number) => `Defect ${n}`,
+  defects: `Defects of this ${part}`, noDefects: 'No defect is called in this image.', defect: (n: number) => `Defect ${n}`,
   why: (verdict: string) => `Why the verdict was “${verdict}”`, called: (fail: number, look: number) => `${fail} to fail, ${look} to look at`, unjudged: 'No model judged it in time.',
   rejectAt: (at: string) => `fail from ${at}`, reviewAt: (at: string) => `look from ${at}`, neverFails: 'never fails by itself', score: 'Score',
   size: 'Size', code: 'Code', severity: 'Severity', of5: (n: number) => `${n} of 5`, region: 'Place', serial: 'Serial', lot: 'Lot', order: 'Work order', view: 'View', station: 'Station',
@@ -57,6 +57,24 @@ const en = (part: string) => ({
   heldBy: (who: string, note: string) => `Held by ${who}${note && `: “${note}”`}. Judge the whole ${part} to end the hold.`,
   noneHeld: 'No part is held', noneHeldNext: 'Parts that an operator is unsure about appear here, with the note.',
   superseded: 'Superseded', supersededLong: `This ${part} was inspected again. The later run counts, so this one needs no decision.`,
+  frozen: `The camera was frozen, so this image cannot pass the ${part}. Check the camera, and measure the ${part} again.`,
+
+  goodImage: 'Good image',
+  standing: ({ kind, run, view }: StandingFinding) => {
+    const what = { FINDING_KIND_HELD: 'is on hold', FINDING_KIND_BAD: 'was rejected' }[kind] ?? 'has a defect'
+    return `This ${part} does not pass: run ${run}${view && ` (${view})`} ${what}.`
+  },
+  openRun: (run: number) => `Open run ${run}`,
+  partUnknown: `The other runs of this ${part} could not be loaded. One of them may stop it.`,
+  measureAgain: `The repair is recorded. Measure the ${part} again.`,
+  repairs: 'Repairs',
+  recordRepair: 'Record a repair',
+  recordAnother: 'Record another repair',
+  repairOf: (serial: string) => `Repair of ${serial}`,
+  repairMeans: (who: string) => `Repaired by ${who}. Record it when the work is done, then measure the ${part} again.`,
+  repairCode: 'Repair code',
+  repairRefused: (why: string) => `Not recorded: ${why}`,
+  repairUnconfirmed: 'The node did not confirm the repair. Press Record again; it will count only once.',
 
   grid: 'Grid', openPart: 'Open at full size', selectShown: (n: number) => `Select shown (${n})`, selectAll: 'Select all', selectNone: 'Clear', selected: (n: number) => `${n} selected`,
   bulk: { judged_good: 'Good', judged_bad: 'Bad', inconclusive: 'Hold' }, bulkTitle: (kind: string, n: number) => `${kind}: ${parts(n)}`, inBulk: 'bulk decision',
@@ -64,7 +82,7 @@ const en = (part: string) => ({
   notShown: (n: number) => `You have not been shown ${n} of them.`, notShownEngineer: 'Give the reason for passing them unseen.',
   notShownOperator: 'Scroll through them first, or ask an engineer. Parts without a called defect, or stopped for another reason too, must be opened one by one.',
   bulkFailed: 'Only some may have been recorded. Try again, or close this and undo.',
-  bulkDone: (n: number, skipped: number) => `Recorded for ${parts(n)}.` + (skipped ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, or held by another person (needs an engineer with a reason).` : ''),
+  bulkDone: (n: number, skipped: number) => `Recorded for ${parts(n)}.` + (skipped ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, frozen camera, or held by another person (needs an engineer with a reason).` : ''),
   bulkUndoing: 'Undoing the bulk decision…', bulkUndone: (n: number) => `The bulk decision was undone for ${parts(n)}.`,
   undoFailed: 'The bulk decision is not fully undone: the node did not confirm it. Undo again.', undoSingle: 'Your last decision was on a single part. Leave the grid to undo it.',
 
@@ -87,7 +105,7 @@ const zh = (part: string): Text => ({
   PASS: '合格', FAIL: '不合格', REVIEW: '待复判', UNDETERMINED: '未判定',
   false_call: '误报', real: '真缺陷', inconclusive: '不确定', judged_good: `${part}整体合格`, judged_bad: `${part}整体不合格`, escape: '漏检', withdrawn: '已撤销',
   thisDefect: '仅此缺陷', hold: `扣留此${part}`, note: '备注', undo: '撤销', help: '全部按键', space: '空格',
-  defects: `此${part}的缺陷`, noDefects: `此${part}没有报出缺陷。`, defect: n => `缺陷 ${n}`,
+  defects: `此${part}的缺陷`, noDefects: '此图像没有报出缺陷。', defect: n => `缺陷 ${n}`,
   why: v => `为何判为“${v}”`, called: (fail, look) => `${fail} 处不合格，${look} 处待看`, unjudged: '模型未及时判定。',
   rejectAt: at => `${at} 起不合格`, reviewAt: at => `${at} 起复判`, neverFails: '不会自动判为不合格', score: '得分',
   size: '尺寸', code: '代码', severity: '严重度', of5: n => `${n} / 5`, region: '位置', serial: '序列号', lot: '批次', order: '工单', view: '视图', station: '工位',
@@ -135,6 +153,24 @@ const zh = (part: string): Text => ({
   heldBy: (who, note) => `由 ${who} 扣留${note && `：“${note}”`}。对此${part}作整体判定后即解除扣留。`,
   noneHeld: '没有被扣留的工件', noneHeldNext: '操作员不确定的工件会连同备注显示在这里。',
   superseded: '已重检', supersededLong: `此${part}已重新检测。以后一次为准，本次无需判定。`,
+  frozen: `相机画面冻结，不能凭此图像判为合格。请检查相机，然后重新检测此${part}。`,
+
+  goodImage: '图像合格',
+  standing: ({ kind, run, view }) => {
+    const what = { FINDING_KIND_HELD: '已被扣留', FINDING_KIND_BAD: '被判为不良' }[kind] ?? '有缺陷'
+    return `此${part}不能放行：第 ${run} 次检测${view && `（${view}）`}${what}。`
+  },
+  openRun: run => `查看第 ${run} 次检测`,
+  partUnknown: `无法加载此${part}的其他检测记录，其中可能有不能放行的原因。`,
+  measureAgain: `维修已记录。请重新检测此${part}。`,
+  repairs: '维修记录',
+  recordRepair: '记录维修',
+  recordAnother: '再记录一次维修',
+  repairOf: serial => `${serial} 的维修`,
+  repairMeans: who => `维修人：${who}。请在维修完成后记录，然后重新检测此${part}。`,
+  repairCode: '维修代码',
+  repairRefused: why => `未记录：${why}`,
+  repairUnconfirmed: '节点没有确认此次维修。请再按一次“记录”，不会重复记录。',
 
   grid: '网格', openPart: '打开大图', selectShown: n => `选择已显示的（${n}）`, selectAll: '全选', selectNone: '清除', selected: n => `已选 ${n} 件`,
   bulk: { judged_good: '良品', judged_bad: '不良品', inconclusive: '扣留' }, bulkTitle: (kind, n) => `${kind}：${n} 件`, inBulk: '批量判定',
@@ -142,7 +178,7 @@ const zh = (part: string): Text => ({
   notShown: n => `其中 ${n} 件尚未向您显示。`, notShownEngineer: '请填写未经查看即放行的理由。',
   notShownOperator: '请先滚动查看，或请工程师处理。没有报出缺陷或另有原因被拦下的工件须逐件打开。',
   bulkFailed: '可能只记录了一部分。请重试，或关闭后撤销。',
-  bulkDone: (n, skipped) => `已记录 ${n} 件。` + (skipped ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像，或被他人扣留（需工程师填写理由）。` : ''),
+  bulkDone: (n, skipped) => `已记录 ${n} 件。` + (skipped ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像、相机画面冻结，或被他人扣留（需工程师填写理由）。` : ''),
   bulkUndoing: '正在撤销批量判定…', bulkUndone: n => `已撤销 ${n} 件的批量判定。`,
   undoFailed: '批量判定尚未完全撤销：节点没有确认。请再次撤销。', undoSingle: '您上一次是单件判定。请退出网格后撤销。',
 

@@ -11,7 +11,7 @@ export interface Mask { width: number; height: number; counts: string }
 
 export interface Judgement {
   role: string; verdict: string; source: string; reason: string; detail: string; defects: Defect[]
-  facts: { aligned: boolean; shiftX: number; shiftY: number } | null
+  facts: { aligned: boolean; shiftX: number; shiftY: number; repeated: boolean } | null
   model: { name: string; version: string; digest: string } | null
   recipe: { name: string; revision: number } | null
   heatmap: { area: Box | null } | null
@@ -35,6 +35,19 @@ export interface Result {
   received: string | null
   revision: string
   superseded?: boolean
+}
+
+export interface StandingFinding { partId: string; run: number; view: string; kind: string; repaired: boolean }
+export interface Repair { id: string; by: string; code: string; note: string; at: string }
+
+/** One run of a serial at a station. */
+export interface Part {
+  id: string
+  run: number
+  replaced: boolean
+  views: { view: string; resultIds: string[] }[]
+  standing: StandingFinding[]
+  repairs: Repair[]
 }
 
 export interface Claim { resultId: string; operator: string; client: string }

@@ -4,7 +4,7 @@ import type { Result } from '../src/wire.ts'
 import { defect, judgement, result } from './make.ts'
 
 const lain = (id: string, x: number, at: number, more: Partial<Result> = {}) => result(id, 0, 0, {
-  judgements: [judgement([defect(1, { box: { x1: at, y1: 0, x2: at + 10, y2: 10 } })], { facts: { aligned: true, shiftX: x, shiftY: 0 } })], ...more,
+  judgements: [judgement([defect(1, { box: { x1: at, y1: 0, x2: at + 10, y2: 10 } })], { facts: { aligned: true, repeated: false, shiftX: x, shiftY: 0 } })], ...more,
 })
 
 test('the same place is found on boards that lay differently, and whether something is called there', () => {

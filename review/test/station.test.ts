@@ -6,7 +6,7 @@ import { dwell } from '../src/sight.ts'
 import { Station } from '../src/station.ts'
 import type { Listener } from '../src/stream.ts'
 import type { Claim, Result } from '../src/wire.ts'
-import { result } from './make.ts'
+import { judgement, result } from './make.ts'
 
 /** Polls for as long as a busy machine may take. */
 const soon = (is: () => void) => vi.waitFor(is, { timeout: 60_000 })
@@ -303,4 +303,16 @@ test('the grid follows no events during its own bulk decision, and does again af
     const failed = s.decideBulk('x', 'judged_bad', '', [{ id: 'a', revision: '1', shown: true }]).then(() => false, () => true)
     expect([streams.size, await failed, streams.size]).toEqual([0, fails, 1])
   }
+})
+
+test.each([
+  { reason: 'REPEATED_IMAGE' },
+  { facts: { aligned: false, shiftX: 0, shiftY: 0, repeated: true } },
+])('"good" for the image of a frozen camera is not sent, and the page says why: %o', async frozen => {
+  const node = fakeNode([result('a', 1, 0, { judgements: [judgement([], frozen)] })])
+  const station = await begin(node)
+  decide(station, 'judged_good')
+  expect(station.snapshot()).toMatchObject({ notice: 'frozen', waiting: 0, current: { id: 'a' } })
+  decide(station, 'judged_bad')
+  await soon(() => expect(node.words('a')).toEqual(['judged_bad']))
 })

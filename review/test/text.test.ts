@@ -17,7 +17,7 @@ test('a wait is told in its largest unit', () =>
   expect([0, 59_000, 61_000, 7_300_000, 2e8].map(ms => age(ms, texts.en))).toEqual(['0 s', '59 s', '1 min', '2 h', '2 d']))
 
 test('every field that the page reads is in the .proto files', () => {
-  const proto = ['types', 'results', 'review', 'recipes', 'members', 'products'].map(f => readFileSync(new URL(`../../proto/assay/v1/${f}.proto`, import.meta.url), 'utf8')).join('')
+  const proto = ['types', 'results', 'parts', 'review', 'recipes', 'members', 'products'].map(f => readFileSync(new URL(`../../proto/assay/v1/${f}.proto`, import.meta.url), 'utf8')).join('')
   const named = new Set([...proto.matchAll(/ (\w+) = \d+;/g)].map(m => m[1].replace(/_(\w)/g, (_, c: string) => c.toUpperCase())))
   const wire = readFileSync(new URL('../src/wire.ts', import.meta.url), 'utf8').replace(/\/\/.*|\/\*.*?\*\//g, '')
   const read = [...wire.matchAll(/(\w+): /g)].map(m => m[1])

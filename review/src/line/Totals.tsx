@@ -15,8 +15,9 @@ interface Total {
 /** This period beside the one before. */
 export function Totals({ data }: { data: LineData }) {
   const l = useText(), now = data.samples.total, notPassed = { verdict: 'FAIL,REVIEW,UNDETERMINED' }
+  const retested = now.parts.retested ? l.retested(count(now.parts.retested)) : ''
   const totals: Total[] = [
-    { title: l.parts, of: allParts, detail: l.failedParts(count(now.parts.fail)), filter: {} },
+    { title: l.parts, of: allParts, detail: l.failedParts(count(now.parts.fail)) + retested, filter: {} },
     { title: l.firstPass, of: f => f.firstPassYield, better: 1, detail: l.ofFirstRuns(count(now.parts.firstRuns)), filter: {} },
     { title: l.afterReview, of: f => f.yieldAfterReview, better: 1, detail: l.notGood, filter: notPassed },
     { title: l.waiting, of: f => data.waiting[f === now ? 0 : 1], detail: l.waitingFrames },

@@ -6,7 +6,7 @@ import type { Box, ListResults, Recipe, Result } from '../wire.ts'
 export interface Outcomes { real: number; falseCalls: number; undecided: number; missed: number }
 
 export interface Figures {
-  parts: { pass: number; review: number; fail: number; undetermined: number; firstRuns: number; firstPass: number; escaped: number }
+  parts: { pass: number; review: number; fail: number; undetermined: number; firstRuns: number; firstPass: number; escaped: number; retested: number }
   firstPassYield: number | null; yieldAfterReview: number | null; failedShare: number | null; falseCallShare: number | null
   called: number; defects: Outcomes
   answers?: { count: number; late: number; p99Ms: number; budgetMs: number }
