@@ -24,7 +24,8 @@ type routeCall struct {
 }
 
 // onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
-var onlyReads = regexp.MustCompile(`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/MayPass$`)
+var onlyReads = regexp.MustCompile(
+	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/MayPass$`)
 
 // anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
 var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +
@@ -103,6 +104,7 @@ func zerosBase64(n int) string { return base64.StdEncoding.EncodeToString(make([
 // largestCalls are the requests at the documented limits, and for writes also those just beyond, in their order.
 func largestCalls() []routeCall {
 	const page = "?page_size=1000"
+	const arm = `{"line": "L1", "station": "armed", "serial": "A", "timeout": "86400s"}`
 	return append(append(largestDecisions(), largestUploads()...), []routeCall{
 		{route: "GET /v1/results", query: page},
 		{route: "GET /v1/parts", query: page},
@@ -115,14 +117,16 @@ func largestCalls() []routeCall {
 		{route: "/assay.v1.ThresholdService/GetScores", body: `{"recipe": "boards", "last": 10000}`},
 		{route: "/assay.v1.ResultService/WatchResults", body: `{"cursor": "0"}`},
 		{route: "/assay.v1.PartService/WatchParts", body: `{"after": "0", "pageSize": 1000}`},
-		{route: "/assay.v1.StationService/Arm", body: `{"line": "L1", "station": "armed", "serial": "A", "timeout": "86400s"}`},
+		{route: "/assay.v1.StationService/Arm", body: arm},
 	}...)
 }
 
 func largestDecisions() []routeCall {
+	comment := strings.Repeat("c", inspection.MaxComment)
+	wide := seededID(widePart)
 	words := func(n int, prefix string) string {
 		return `"words": [` + repeated(n, ",", func(i int) string {
-			return fmt.Sprintf(`{"id": "%s-%d", "kind": "judged_bad", "comment": %q}`, prefix, i, strings.Repeat("c", inspection.MaxComment))
+			return fmt.Sprintf(`{"id": "%s-%d", "kind": "judged_bad", "comment": %q}`, prefix, i, comment)
 		}) + `]}`
 	}
 	bulk := func(n int) string {
@@ -131,7 +135,8 @@ func largestDecisions() []routeCall {
 		}) + `]}`
 	}
 	release := func(n int) string {
-		return `{"reason": "test", "serials": [` + repeated(n, ",", func(i int) string { return fmt.Sprintf(`"SN%04d"`, i) }) + `]}`
+		serials := repeated(n, ",", func(i int) string { return fmt.Sprintf(`"SN%04d"`, i) })
+		return `{"reason": "test", "serials": [` + serials + `]}`
 	}
 	of := func(seq int) string { return `{"id": "` + seededID(seq) + `", ` }
 	const most = inspection.MaxDispositions
@@ -142,8 +147,8 @@ func largestDecisions() []routeCall {
 		{route: "POST /v1/results/{id}/dispositions", body: "{" + words(most, "a")},
 		{route: "POST /v1/results/{id}/dispositions", body: "{" + words(most+1, "b"), refusal: "give 1 to 256"},
 		{route: "/assay.v1.ResultService/Dispose", body: of(1) + words(most, "c")},
-		{route: "POST /v1/parts/{id}/dispositions", id: seededID(widePart), body: "{" + words(1, "d")},
-		{route: "POST /v1/parts/{id}/dispositions", id: seededID(widePart), body: "{" + words(2, "e"), refusal: "the limit is 256"},
+		{route: "POST /v1/parts/{id}/dispositions", id: wide, body: "{" + words(1, "d")},
+		{route: "POST /v1/parts/{id}/dispositions", id: wide, body: "{" + words(2, "e"), refusal: "the limit is 256"},
 		{route: "/assay.v1.PartService/DisposePart", body: of(widePart) + words(1, "f")},
 		{route: "POST /v1/parts/{id}/serial", id: seededID(unnamedParts), body: `{"serial": "roll-a"}`},
 		{route: "/assay.v1.PartService/SetSerial", body: of(unnamedParts+1000) + `"serial": "roll-b"}`},
@@ -158,18 +163,21 @@ func largestUploads() []routeCall {
 	const batch = 2              // its largest
 	const chunk = 3 << 20
 	hello := func(name string) string {
-		return `{"hello": {"line": "L9", "station": "s", "camera": "` + name + `", "session": "s", "recipe": "boards"}}` + "\n"
+		return `{"hello": {"line": "L9", "station": "s", "camera": "` + name +
+			`", "session": "s", "recipe": "boards"}}` + "\n"
 	}
 	gaps := repeated(6, "\n", func(i int) string {
 		return fmt.Sprintf(`{"dropped": {"firstSeq": %d, "lastSeq": %d}}`, (i-1)*inspection.MaxDrop+1, i*inspection.MaxDrop)
 	})
-	frame := `{"frame": {"header": {"seq": 1, "format": "IMAGE_FORMAT_PNG"}, "image": "` + zerosBase64(largestMessage-100) + `"}}`
+	frame := `{"frame": {"header": {"seq": 1, "format": "IMAGE_FORMAT_PNG"}, "image": "` +
+		zerosBase64(largestMessage-100) + `"}}`
 	model := fmt.Sprintf(`{"header": {"name": "m", "version": "1"}}
 		{"file": {"name": "model.onnx", "size": %d, "sha256": "%x"}}
 		{"chunk": %q}`, chunk, sha256.Sum256(make([]byte, chunk)), zerosBase64(chunk))
 	input := `"inputs": [{"name": "images", "datatype": "UINT8", "shape": [%d, 2, 640, 640]`
 	asJSON := fmt.Sprintf(`{`+input+`, "data": [%s0]}]}`, batch, strings.Repeat("0,", batch*sample-1))
-	raw := fmt.Sprintf(`{"modelName": "pcb-pair", `+input+`}], "rawInputContents": [%q]}`, batch, zerosBase64(batch*sample))
+	raw := fmt.Sprintf(`{"modelName": "pcb-pair", `+input+`}], "rawInputContents": [%q]}`,
+		batch, zerosBase64(batch*sample))
 	return []routeCall{
 		{route: "/assay.v1.InspectionService/Inspect", body: hello("lossy") + gaps},
 		{route: "/assay.v1.InspectionService/Inspect", body: hello("large") + frame},

@@ -128,7 +128,8 @@ func restoreRecords(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.Commit(t.Context(), seededRecords()), s.Close(), store.Copy(t.Context(), backup, dir)); err != nil {
+	err = errors.Join(s.Commit(t.Context(), seededRecords()), s.Close(), store.Copy(t.Context(), backup, dir))
+	if err != nil {
 		t.Fatal(err)
 	}
 }

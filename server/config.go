@@ -70,7 +70,8 @@ func (c Config) Validate() error {
 	case c.MaxStreams < 1:
 		return invalid("MaxStreams is %d: give at least 1", c.MaxStreams)
 	case c.CredentialStreams < 1 || c.CredentialBytes < 1:
-		return invalid("CredentialStreams is %d and CredentialBytes %d: both must be positive", c.CredentialStreams, c.CredentialBytes)
+		return invalid("CredentialStreams is %d and CredentialBytes %d: both must be positive",
+			c.CredentialStreams, c.CredentialBytes)
 	case c.HelloTimeout <= 0 || c.PollInterval <= 0:
 		return invalid("HelloTimeout is %v and PollInterval %v: both must be positive", c.HelloTimeout, c.PollInterval)
 	}

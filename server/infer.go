@@ -35,7 +35,8 @@ func (s *Server) admitInfer(ctx context.Context) error {
 // chargeInfer counts the bytes of a tensor request until release is called.
 func (s *Server) chargeInfer(size int64) (release func(), _ error) {
 	if !s.inferBytes.tryAdd(size, s.cfg.InFlightBytes) {
-		return nil, fmt.Errorf("%w: tensor requests fill limits.in_flight_bytes: lower the concurrency", inspection.ErrOverloaded)
+		return nil, fmt.Errorf("%w: tensor requests fill limits.in_flight_bytes: lower the concurrency",
+			inspection.ErrOverloaded)
 	}
 	return func() { s.inferBytes.Add(-size) }, nil
 }

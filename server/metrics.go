@@ -63,7 +63,8 @@ func newMetrics(reg prometheus.Registerer, inFlight func() float64) *metrics {
 			Name: "assay_server_anonymous_evictions_total", Help: "Connections without a credential that were closed for exceeding the budget.",
 		}),
 		overQuota: with.NewCounter(prometheus.CounterOpts{
-			Name: "assay_server_over_budget_calls_total", Help: "Calls refused because their credential had too many calls or bytes open.",
+			Name: "assay_server_over_budget_calls_total",
+			Help: "Calls refused because their credential had too many calls or bytes open.",
 		}),
 		refused: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_refused_calls_total", Help: "Calls refused for a missing or insufficient credential.",

@@ -132,7 +132,8 @@ func (s *Server) handleBulk(r *http.Request, body *assayv1.BulkDecisionRequest) 
 // checkBulk validates the targets. Only an engineer with a reason may pass a part that nobody looked at.
 func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	if n := len(body.GetResults()); n == 0 || n > maxBulkResults {
-		return fmt.Errorf("%w: results holds %d: give 1 to %d, and the rest in further calls with the same id", inspection.ErrInvalid, n, maxBulkResults)
+		return fmt.Errorf("%w: results holds %d: give 1 to %d, and the rest in further calls with the same id",
+			inspection.ErrInvalid, n, maxBulkResults)
 	}
 	unseen := 0
 	for _, t := range body.GetResults() {

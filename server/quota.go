@@ -145,7 +145,7 @@ func (q *quota) reserveRead() time.Duration {
 	return max(q.nextRead.Sub(now)-watchBurst, 0)
 }
 
-// AwaitWrite implements inspection.Throttle. A credential has one place in the writer's queue, so credentials take turns.
+// AwaitWrite implements inspection.Throttle. A credential has one place in the writer's queue, so all take turns.
 func (q *quota) AwaitWrite(ctx context.Context) (done func(), _ error) {
 	select {
 	case q.writing <- struct{}{}:

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -56,7 +57,9 @@ type countedQueue struct {
 
 func (q *countedQueue) Changed() <-chan struct{} { return nil }
 
-func (q *countedQueue) Changes(context.Context, string, inspection.Query, func(inspection.Result, string) error) (string, bool, error) {
+func (q *countedQueue) Changes(
+	context.Context, string, inspection.Query, func(inspection.Result, string) error,
+) (string, bool, error) {
 	q.changes.Add(1)
 	return "1", false, nil
 }
@@ -67,7 +70,7 @@ func (q *countedQueue) Claims(context.Context, []string) ([]inspection.Claim, er
 }
 
 // watch opens an event stream with a key. It ends with the test, or when its body is closed.
-func (g *guarded) watch(t *testing.T, key string) *http.Response {
+func (g *guarded) watch(t *testing.T, key string) io.ReadCloser {
 	t.Helper()
 	url := "https://" + g.HTTPAddr() + "/v1/results/watch?status=true"
 	req, err := http.NewRequestWithContext(testContext(t), http.MethodGet, url, nil)
@@ -80,7 +83,7 @@ func (g *guarded) watch(t *testing.T, key string) *http.Response {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = resp.Body.Close() })
-	return resp
+	return resp.Body
 }
 
 func TestIdleEventStreamsReadNothing(t *testing.T) {
@@ -95,7 +98,7 @@ func TestIdleEventStreamsReadNothing(t *testing.T) {
 	began := time.Now()
 	var all []*bufio.Scanner
 	for range streams {
-		all = append(all, bufio.NewScanner(g.watch(t, key).Body)) //nolint:bodyclose // with the test
+		all = append(all, bufio.NewScanner(g.watch(t, key)))
 	}
 	for _, lines := range all {
 		for beats := 0; beats < 2; {
@@ -116,22 +119,25 @@ func TestIdleEventStreamsReadNothing(t *testing.T) {
 }
 
 func TestCredentialHasABudgetOfStreams(t *testing.T) {
-	g := openGuardedWith(t, func(c *server.Config) { c.CredentialStreams = 2 }, func(d *server.Deps) { d.Queue = &countedQueue{} })
+	g := openGuardedWith(t, func(c *server.Config) { c.CredentialStreams = 2 },
+		func(d *server.Deps) { d.Queue = &countedQueue{} })
 	greedy := g.key(t, access.Principal{Name: "greedy", Role: access.Admin})
 	other := g.key(t, access.Principal{Name: "other", Role: access.Viewer})
-	first := g.watch(t, greedy) //nolint:bodyclose // below
-	g.watch(t, greedy)          //nolint:bodyclose // with the test
+	first := g.watch(t, greedy)
+	g.watch(t, greedy)
 	get := func(path, key string) (int, string) {
 		got, text := g.request(t, http.MethodGet, "https://"+g.HTTPAddr()+path, key, "")
 		return got.StatusCode, text
 	}
-	if code, text := get("/v1/me", greedy); code != http.StatusServiceUnavailable || !strings.Contains(text, "limits.credential_streams") {
+	code, text := get("/v1/me", greedy)
+	if code != http.StatusServiceUnavailable || !strings.Contains(text, "limits.credential_streams") {
 		t.Errorf("a third call: got %d %s, want 503 and the setting", code, text)
 	}
 	results := assayv1.NewResultServiceClient(g.secure)
 	_, err := results.ListResults(withKey(testContext(t), greedy), &assayv1.ListResultsRequest{})
 	watch, _ := results.WatchResults(withKey(testContext(t), greedy), &assayv1.WatchResultsRequest{})
-	if _, ofStream := watch.Recv(); status.Code(err) != codes.ResourceExhausted || status.Code(ofStream) != codes.ResourceExhausted {
+	_, ofStream := watch.Recv()
+	if status.Code(err) != codes.ResourceExhausted || status.Code(ofStream) != codes.ResourceExhausted {
 		t.Errorf("a third call by gRPC: got %v and %v, want RESOURCE_EXHAUSTED", err, ofStream)
 	}
 	if code, _ := get("/v1/me", other); code != http.StatusOK {
@@ -148,7 +154,7 @@ func TestCredentialHasABudgetOfStreams(t *testing.T) {
 	c.send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello("cam")}})
 	c.recv() // a camera is let in too
 
-	_ = first.Body.Close()
+	_ = first.Close()
 	poll(t, "a closed stream is given back", func() bool {
 		code, _ := get("/v1/me", greedy)
 		return code == http.StatusOK
@@ -168,7 +174,8 @@ func post(t *testing.T, d *testServer, path string, size int, sendBody bool) (ne
 	if sendBody {
 		rest = "\r\n" + strings.Repeat(" ", size)
 	}
-	if _, err := fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s", path, size, rest); err != nil {
+	_, err = fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n%s", path, size, rest)
+	if err != nil {
 		t.Fatal(err)
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -207,7 +214,8 @@ func TestBodiesAreChargedBeforeTheyAreRead(t *testing.T) {
 }
 
 func TestGRPCRequestsAreChargedUntilTheirCallEnds(t *testing.T) {
-	d := openWith(t, func(c *server.Config) { c.CredentialBytes = 1000 }, func(d *server.Deps) { d.Results = endlessWatch{d.Results} })
+	d := openWith(t, func(c *server.Config) { c.CredentialBytes = 1000 },
+		func(d *server.Deps) { d.Results = endlessWatch{d.Results} })
 	results := assayv1.NewResultServiceClient(d.conn)
 	request := &assayv1.WatchResultsRequest{Cursor: strings.Repeat("1", 600)}
 	for _, want := range []codes.Code{codes.OK, codes.ResourceExhausted} {
@@ -224,7 +232,9 @@ func TestGRPCRequestsAreChargedUntilTheirCallEnds(t *testing.T) {
 // endlessWatch sends one result, and then nothing.
 type endlessWatch struct{ server.Results }
 
-func (endlessWatch) Watch(ctx context.Context, _ string, _ inspection.Query, send func(inspection.Result, string) error) error {
+func (endlessWatch) Watch(
+	ctx context.Context, _ string, _ inspection.Query, send func(inspection.Result, string) error,
+) error {
 	err := send(inspection.Result{}, "1")
 	<-ctx.Done()
 	return err

@@ -202,8 +202,10 @@ func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*row, er
 	d := gaps[0].Drop
 	judgements := []inspection.Judgement{gapJudgement(d)}
 	return &row{stub: true, Result: inspection.Result{
-		ID:         id,
-		Frame:      inspection.Frame{Key: d.KeyOf(seq), Simulated: d.Simulated, Serial: d.Serial, RunID: d.RunID, Recipe: d.Recipe},
+		ID: id,
+		Frame: inspection.Frame{
+			Key: d.KeyOf(seq), Simulated: d.Simulated, Serial: d.Serial, RunID: d.RunID, Recipe: d.Recipe,
+		},
 		Image:      inspection.ImageInfo{State: inspection.ImageShed},
 		Judgements: judgements,
 		Effective:  inspection.Effective(judgements, nil, nil),

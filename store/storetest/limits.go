@@ -117,7 +117,8 @@ func dispositionsAreBounded(t *testing.T, s Store) {
 // A camera that repeats one frame number must not make that result ever more costly to write.
 func evidenceIsBounded(t *testing.T, s Store) {
 	announce := func(v inspection.Verdict, at time.Time) inspection.Entry {
-		return inspection.Entry{Key: Key(1), Announcement: &inspection.Announcement{Verdict: v, Source: inspection.SourceCamera, At: at}}
+		a := inspection.Announcement{Verdict: v, Source: inspection.SourceCamera, At: at}
+		return inspection.Entry{Key: Key(1), Announcement: &a}
 	}
 	const repeats = 50
 	var entries []inspection.Entry
