@@ -163,7 +163,7 @@ func (n *Node) openPLC(context.Context) (err error) {
 	for _, s := range c.Text.Stations {
 		cfg.Text[s.Listen] = n.stations.Station(s.Line, s.Station)
 	}
-	if n.plc, err = plc.Listen(cfg, n.log); err != nil {
+	if n.plc, err = plc.Listen(cfg, n.log); err != nil { //nolint:contextcheck // it runs until its Close
 		return err
 	}
 	n.onClose(func(context.Context) error { return n.plc.Close() })

@@ -80,8 +80,11 @@ func TestTheReadyFlagFollowsTheAgentsCameras(t *testing.T) {
 				t.Fatalf("/readyz is %d: %s", code, body)
 			}
 			stopped := strings.Contains(string(body), "stoppedStations")
-			if err != nil || (ready == 1) != (reason == "") || stopped == (reason == "") {
-				return fmt.Errorf("the register is %d (%v), and /readyz %s", ready, err, body)
+			if err != nil {
+				return err
+			}
+			if (ready == 1) != (reason == "") || stopped == (reason == "") {
+				return fmt.Errorf("the register is %d, and /readyz %s", ready, body)
 			}
 			return nil
 		})

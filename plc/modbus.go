@@ -42,7 +42,7 @@ func (s *Server) serveModbus(_ context.Context, conn net.Conn, host netip.Addr) 
 		if err != nil {
 			return
 		}
-		values, err := s.execute(host, h.Unit, request)
+		values, err := s.execute(host, h.Unit, request) //nolint:contextcheck // a request outlives its connection
 		if writeMessage(conn, h, responsePDU(request, values, err)) != nil {
 			return
 		}

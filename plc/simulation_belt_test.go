@@ -152,7 +152,7 @@ func (b *belt) visit(at int) *visit {
 
 // detectable leaves out the combinations that the guide lists as beyond any node.
 func (b *belt) detectable(v *visit, at int) bool {
-	switch v.Mishap { //nolint:exhaustive // all others may come at any time
+	switch v.Mishap { // all others may come at any time
 	case noWait:
 		return !b.Files
 	case earlyRequest: // a trigger under the next request is a false trigger for that part
@@ -180,7 +180,7 @@ func (b *belt) pick(n, at int) *truePart {
 func (b *belt) outages(v *visit) {
 	if b.tick%ticksPerCycle == v.Begin {
 		until := b.tick + v.Length
-		switch v.Mishap { //nolint:exhaustive // the others are no outages
+		switch v.Mishap { // the others are no outages
 		case killedNode:
 			b.node.kill()
 			b.downUntil = until

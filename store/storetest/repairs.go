@@ -50,7 +50,11 @@ func repairs(t *testing.T, s Store) {
 	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Pass || len(p.Repairs) != 1 || p.Retested() {
 		t.Errorf("after the retest: got %+v, want a PASS that names the repair", p)
 	}
+	refusedRepairs(t, s, repair)
+}
 
+// refusedRepairs expects that repair is recorded.
+func refusedRepairs(t *testing.T, s Store, repair inspection.Repair) {
 	for want, r := range map[error]inspection.Repair{
 		inspection.ErrExists:   {ID: "R1", Serial: "A", By: "Bo"},
 		inspection.ErrNotFound: {Serial: "A", Station: "S3", By: "Li"},
