@@ -23,6 +23,8 @@ type Store interface {
 	// Lookup returns the recorded result of a key. If the frame has yet to be judged, it returns inspection.ErrNotFound
 	// together with the key's earlier announcements and dispositions.
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
+	// Resend reports whether the record has this image for the frame's part and view.
+	Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend
 	frozen.Store
 }
 

@@ -120,6 +120,10 @@ func (s *memStore) LastImage(context.Context, inspection.FrameKey) (string, erro
 	return s.last()
 }
 
+func (*memStore) Resend(context.Context, *inspection.Frame, string) inspection.Resend {
+	return inspection.NotResent
+}
+
 func (s *memStore) has(key inspection.FrameKey) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -95,12 +95,29 @@ func (d *Desk) startInspect(f *inFlight, deadline time.Time) <-chan struct{} {
 				}
 				job.Repeated = job.Repeated || repeated
 			}
-			f.engineReply = d.inspect(job)
+			if job.Repeated {
+				f.engineReply = d.inspectRepeat(job, f.xxh128)
+			} else {
+				f.engineReply = d.inspect(job)
+			}
 			return f.engineReply.err
 		})
 		d.logPanic(f, f.engineReply.err)
 	}()
 	return answered
+}
+
+// inspectRepeat judges an image that equals its camera's previous one. If the image is known to show this very part,
+// it was sent again: its defects count, and so does its first judgement.
+func (d *Desk) inspectRepeat(job inspection.Job, xxh128 string) reply {
+	resend := d.store.Resend(d.judging, &job.Frame, xxh128)
+	job.Repeated = resend == inspection.NotResent
+	r := d.inspect(job)
+	if r.err == nil && resend == inspection.ResentJudged && r.judgement.Verdict == inspection.Pass {
+		// The serial may be as stale as the image, and the camera acts on this verdict.
+		r.judgement = d.rule(job, inspection.ReasonRepeatedImage, "the image equals the camera's previous frame")
+	}
+	return r
 }
 
 // logPanic logs err with its stack if it is a recovered panic.

@@ -79,6 +79,8 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l link) error
 		return errors.New("the part's latest run cannot be read: check the database")
 	case deciding.ID == p.ID:
 		return s.sendRun(ctx, deciding)
+	case p.Carrier: // the later run is another part
+		return s.sendRun(ctx, p)
 	}
 	p.Replaced = true
 	if err := s.sendRun(ctx, p); err != nil || l != (link{}) || deciding.Event == 0 {

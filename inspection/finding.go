@@ -46,24 +46,43 @@ func (r *Result) State() FrameState {
 	return state
 }
 
-// callsDefect reports whether a model's FAIL or REVIEW remains after the false calls. A fallback is neither.
+// callsDefect reports whether a model's FAIL or REVIEW remains after the false calls.
 func callsDefect(js []Judgement, review reviewState) bool {
 	for i, j := range js {
-		modelRan := j.Source == SourceModel || j.Source == SourceRule
 		verdict := effectWithoutFalseCalls(i, j, review.falseCalls).Verdict
-		if modelRan && j.Role != RoleShadow && (verdict == Fail || verdict == Review) {
+		if j.judgesItsPart() && (verdict == Fail || verdict == Review) {
 			return true
 		}
 	}
 	return false
 }
 
-// Frozen reports whether the node knows that the camera repeated an earlier image, which shows another part.
-func (r *Result) Frozen() bool {
-	return slices.ContainsFunc(r.Judgements, func(j Judgement) bool {
-		return j.Reason == ReasonRepeatedImage || j.Facts != nil && j.Facts.Repeated
-	})
+// CallsDefect reports whether the judgement is a model's FAIL or REVIEW on an image of the frame's own part.
+func (j Judgement) CallsDefect() bool { return callsDefect([]Judgement{j}, reviewState{}) }
+
+// judgesItsPart is false for a fallback, and for the image of a frozen camera. A model has run under SourceRule too
+// if the verdict is FAIL or REVIEW.
+func (j Judgement) judgesItsPart() bool {
+	return (j.Source == SourceModel || j.Source == SourceRule) && j.Role != RoleShadow && !j.Frozen()
 }
+
+// Frozen reports whether the camera repeated an earlier image, which shows another part.
+func (j Judgement) Frozen() bool {
+	return j.Reason == ReasonRepeatedImage || j.Facts != nil && j.Facts.Repeated
+}
+
+// Frozen reports whether any judgement of the frame says so.
+func (r *Result) Frozen() bool { return slices.ContainsFunc(r.Judgements, Judgement.Frozen) }
+
+// Resend says whether the record has a frame's image already, as a true image of the same part and view.
+type Resend uint8
+
+// The kinds of Resend.
+const (
+	NotResent      Resend = iota
+	ResentJudged          // the frame counts only if it finds a new defect
+	ResentUnjudged        // the frame takes the place of the first; see Result.Unjudged
+)
 
 // Unjudged reports whether a frame's image shows its part, and neither a model nor a person has judged it. The same
 // image may then be sent again in its place.
@@ -76,12 +95,13 @@ func (r *Result) Unjudged() bool {
 	})
 }
 
-// ViewFinding sums up the findings of one kind in one view of a run, and what has happened since.
+// ViewFinding sums up the findings of one kind, view and recipe in a run, and what has happened since.
 type ViewFinding struct {
-	View  string  `json:"view,omitempty"`
-	Kind  Finding `json:"kind"`
-	Count int     `json:"count"`
-	Since Instant `json:"since"` // when the node learned of the last one
+	View   string  `json:"view,omitempty"`
+	Recipe string  `json:"recipe,omitempty"`
+	Kind   Finding `json:"kind"`
+	Count  int     `json:"count"`
+	Since  Instant `json:"since"` // when the node learned of the last one
 
 	Repaired  Instant  `json:"repaired,omitempty"` // the first repair since then; 0: none
 	Retests   []Retest `json:"retests,omitempty"`  // the later runs that count towards RetestPolicy.MaxRetests
@@ -94,32 +114,37 @@ type Retest struct {
 	Taken Instant `json:"taken"` // at the latest
 }
 
-// CountFindings recounts a frame of a view whose state changed, as the node learned at the given instant. was is the
-// zero value for a frame that joins the part.
-func (p *Part) CountFindings(view string, was, is FrameState, at Instant) {
+func (f ViewFinding) sameSide(o ViewFinding) bool { return f.View == o.View && f.Recipe == o.Recipe }
+
+// CountFindings recounts a frame whose state changed, as the node learned at the given instant. was is the zero value
+// for a frame that joins the part.
+func (p *Part) CountFindings(f *Frame, was, is FrameState, at Instant) {
 	for kind := FindingCalled; kind <= FindingHeld; kind++ {
-		p.addFindings(view, kind, is.Findings[kind]-was.Findings[kind], at)
+		n := is.Findings[kind] - was.Findings[kind]
+		p.addFindings(ViewFinding{View: f.View, Recipe: f.Recipe, Kind: kind, Count: n, Since: at})
 	}
 }
 
-// addFindings adds n findings, or takes -n away. Like Part.tally, it bounds the number of views.
-func (p *Part) addFindings(view string, kind Finding, n int, at Instant) {
-	if n == 0 {
+// addFindings adds findings, or with a negative count takes some away. Beyond maxPartViews entries, new ones are
+// counted together under the empty view.
+func (p *Part) addFindings(more ViewFinding) {
+	if more.Count == 0 {
 		return
 	}
 	index := func() int {
-		return slices.IndexFunc(p.Findings, func(f ViewFinding) bool { return f.View == view && f.Kind == kind })
+		return slices.IndexFunc(p.Findings, func(f ViewFinding) bool { return f.sameSide(more) && f.Kind == more.Kind })
 	}
-	if index() < 0 && len(p.Views) >= maxPartViews && !p.hasView(view) {
-		view = ""
+	if index() < 0 && len(p.Findings) >= maxPartViews {
+		more.View = ""
+		more.Recipe = ""
 	}
 	if index() < 0 {
-		p.Findings = append(slices.Clip(p.Findings), ViewFinding{View: view, Kind: kind})
+		p.Findings = append(slices.Clip(p.Findings), ViewFinding{View: more.View, Recipe: more.Recipe, Kind: more.Kind})
 	}
 	f := &p.Findings[index()]
-	f.Count += n
-	if n > 0 { // what was repaired or cleared before says nothing about a new finding
-		*f = ViewFinding{View: view, Kind: kind, Count: f.Count, Since: max(f.Since, at)}
+	f.Count += more.Count
+	if more.Count > 0 { // what was repaired or cleared before says nothing about a new finding
+		*f = ViewFinding{View: f.View, Recipe: f.Recipe, Kind: f.Kind, Count: f.Count, Since: max(f.Since, more.Since)}
 	}
 	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool { return f.Count <= 0 })
 }
@@ -144,7 +169,7 @@ type StandingFinding struct {
 func (p *Part) ownStanding() (standing []StandingFinding) {
 	for _, f := range p.Findings {
 		outranked := slices.ContainsFunc(p.Findings, func(other ViewFinding) bool {
-			return other.View == f.View && other.Kind > f.Kind && other.ClearedBy == 0
+			return other.sameSide(f) && other.Kind > f.Kind && other.ClearedBy == 0
 		})
 		if f.ClearedBy != 0 || outranked {
 			continue
@@ -157,7 +182,7 @@ func (p *Part) ownStanding() (standing []StandingFinding) {
 			Part:     p.ID,
 			Run:      p.Run,
 			View:     f.View,
-			Recipe:   p.Recipe,
+			Recipe:   f.Recipe,
 			Kind:     f.Kind,
 			Verdict:  verdict,
 			Repaired: f.Repaired != 0,

@@ -81,7 +81,7 @@ func (p *Part) ImportRework(theirs Rework, now Instant) (changed bool) {
 	for i := range p.Findings {
 		f := &p.Findings[i]
 		at := slices.IndexFunc(theirs.Findings, func(t ViewFinding) bool {
-			return t.View == f.View && t.Kind == f.Kind && t.Count == f.Count
+			return t.sameSide(*f) && t.Kind == f.Kind && t.Count == f.Count
 		})
 		if at >= 0 && theirs.Findings[at].Repaired != 0 {
 			f.Repaired = now

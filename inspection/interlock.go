@@ -134,7 +134,7 @@ func (f StandingFinding) remedy() string {
 	case f.Kind == FindingHeld:
 		return "decide it on the review page"
 	case f.Repaired && f.View != "":
-		return fmt.Sprintf("a repair is recorded, so take a new image of view %s", f.View)
+		return fmt.Sprintf("a repair is recorded, so take a new image of view %s with recipe %q", f.View, f.Recipe)
 	case f.Repaired:
 		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe)
 	case f.Kind == FindingBad:

@@ -220,7 +220,7 @@ func (p *Part) Merge(r Part) {
 		t.Results = append(slices.Clip(t.Results), v.Results...)
 	}
 	for _, f := range r.Findings {
-		p.addFindings(f.View, f.Kind, f.Count, f.Since)
+		p.addFindings(f)
 	}
 	p.recompute()
 }

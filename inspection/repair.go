@@ -149,7 +149,7 @@ type RetestPolicy struct {
 //	FindingBad     a repair, then a passing run
 //	FindingHeld    no run
 //
-// The passing run must show the finding's view. If it stops passing, the finding stands again. An operator ends any
+// The passing run must show the finding's view, under the same recipe. If it stops passing, the finding stands again. An operator ends any
 // finding by a disposition on its own frame; see Result.State.
 func (policy RetestPolicy) Apply(runs []*Part) {
 	for _, old := range runs {
@@ -179,7 +179,7 @@ func (p *Part) clearedBy(run *Part) bool {
 // try counts run as a retest of a standing finding of old, and clears the finding if it may.
 func (policy RetestPolicy) try(run, old *Part, f *ViewFinding) {
 	counted := slices.ContainsFunc(f.Retests, func(r Retest) bool { return r.Run == run.Number })
-	if !counted && len(f.Retests) < policy.MaxRetests && run.Order.Latest > old.Order.Latest && run.shows(old, f.View) {
+	if !counted && len(f.Retests) < policy.MaxRetests && run.Order.Latest > old.Order.Latest && run.shows(old, f) {
 		f.Retests = append(f.Retests, Retest{Run: run.Number, Taken: run.Order.Latest})
 	}
 	if !policy.clears(run, old, f) {
@@ -196,7 +196,7 @@ func (policy RetestPolicy) clears(run, old *Part, f *ViewFinding) bool {
 	if f.Kind == FindingHeld || run.OwnVerdict() != Pass || run.SerialInDoubt {
 		return false
 	}
-	if !run.shows(old, f.View) || !run.Supersedes(old) {
+	if !run.shows(old, f) || !run.Supersedes(old) {
 		return false
 	}
 	if f.repairedBefore(run) {
@@ -219,13 +219,12 @@ func (f *ViewFinding) repairedBefore(run *Part) bool {
 	return f.Repaired != 0 && f.Repaired < taken
 }
 
-// shows reports whether the run has an image of what a view of old showed.
-func (p *Part) shows(old *Part, view string) bool {
-	if !old.Order.HasView(view) { // an operator rejected a gap, which showed nothing
+// shows reports whether the run has an image of the side on which old has a finding.
+func (p *Part) shows(old *Part, f *ViewFinding) bool {
+	if !old.Order.HasView(f.View) && f.Kind != FindingCalled { // an operator rejected a gap, which showed nothing
 		return len(p.Order.Sources) > 0
 	}
-	// Without a name, only the recipe tells the sides of a part apart.
-	return p.Order.HasView(view) && (view != "" || p.Recipe == old.Recipe)
+	return slices.ContainsFunc(p.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)
 }
 
 // Inherit sets Inherited from the serial's runs, which may include p, and updates the verdict.

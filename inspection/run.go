@@ -25,6 +25,7 @@ type RunOrder struct {
 // RunSource is the newest image of one view that one camera session gave to a run.
 type RunSource struct {
 	View     string   `json:"v,omitempty"`
+	Recipe   string   `json:"p,omitempty"`
 	Camera   string   `json:"c"` // name and host
 	Session  string   `json:"s"`
 	Seq      uint64   `json:"n"`
@@ -33,10 +34,14 @@ type RunSource struct {
 	Conflict Conflict `json:"x,omitempty"`
 }
 
+// sameSide reports whether two images show the same side of a part. One camera may see both, each under its own recipe.
+func (s RunSource) sameSide(o RunSource) bool { return s.View == o.View && s.Recipe == o.Recipe }
+
 // SourceOf describes a frame for RunOrder.AddSource.
 func SourceOf(f *Frame, at CaptureTime) RunSource {
 	return RunSource{
-		View: f.View, Camera: f.Key.Camera + "@" + f.Capture.Host, Session: f.Key.Session, Seq: f.Key.Seq,
+		View: f.View, Recipe: f.Recipe,
+		Camera: f.Key.Camera + "@" + f.Capture.Host, Session: f.Key.Session, Seq: f.Key.Seq,
 		Earliest: at.Earliest, Received: at.Received, Conflict: f.Capture.Conflict,
 	}
 }
@@ -64,7 +69,7 @@ func (o *RunOrder) Observe(at CaptureTime, v Verdict) {
 // AddSource notes an image of the run.
 func (o *RunOrder) AddSource(s RunSource) {
 	i := slices.IndexFunc(o.Sources, func(k RunSource) bool {
-		return k.View == s.View && k.Camera == s.Camera && k.Session == s.Session
+		return k.sameSide(s) && k.Camera == s.Camera && k.Session == s.Session
 	})
 	switch {
 	case i >= 0:
@@ -101,7 +106,7 @@ func (o *RunOrder) Began() (taken, received Instant) {
 	}
 	taken, received = math.MaxInt64, math.MaxInt64
 	for _, s := range o.Sources {
-		if !slices.ContainsFunc(o.Sources, func(n RunSource) bool { return n.View == s.View && n.Earliest > s.Earliest }) {
+		if !slices.ContainsFunc(o.Sources, func(n RunSource) bool { return n.sameSide(s) && n.Earliest > s.Earliest }) {
 			taken, received = min(taken, s.Earliest), min(received, s.Received)
 		}
 	}

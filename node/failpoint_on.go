@@ -50,6 +50,10 @@ func (unrecorded) Lookup(_ context.Context, key inspection.FrameKey) (inspection
 
 func (unrecorded) LastImage(context.Context, inspection.FrameKey) (string, error) { return "", nil }
 
+func (unrecorded) Resend(context.Context, *inspection.Frame, string) inspection.Resend {
+	return inspection.NotResent
+}
+
 type failpoint struct {
 	custody.Store
 	left atomic.Int64

@@ -20,6 +20,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		Standing: mapSlice(p.Standing(), fromStanding),
 		Repairs:  mapSlice(p.Repairs, fromRepair),
 		Retested: p.Retested(),
+		Carrier:  p.Carrier,
 	}
 }
 

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -16,11 +17,7 @@ const sameImage = `FROM (SELECT n, part, view, line, station, image_xxh128 FROM 
 
 // defectFound limits sameImage to frames in which a model found a defect.
 var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
-	" AND j.source = 'model' AND j.verdict <> 'PASS')"
-
-func findsDefect(j inspection.Judgement) bool {
-	return j.Source == inspection.SourceModel && j.Verdict != inspection.Pass
-}
+	" AND j.source IN ('model', 'rule') AND j.verdict IN ('FAIL', 'REVIEW'))"
 
 // original is the last frame that had an image before.
 type original struct {
@@ -31,13 +28,14 @@ type original struct {
 // originalOf finds the part that has a frame's image already. Such a frame is no new measurement. It counts all
 // the same as another view of the same run, and where a model now finds a defect that none found then.
 func (t *tx) originalOf(q querier, m member, p *partRow) (found original, err error) {
-	if p.Serial == "" || m.xxh128 == "" {
+	// A carrier's frozen image stands for a new part, which must not pass by the one before it.
+	if p.Serial == "" || m.xxh128 == "" || p.Carrier && m.judged.Frozen() {
 		return found, nil
 	}
 	query := "SELECT r.part, (SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") +
 		" AND j.source = 'model') " + sameImage + " AND (r.view = ?5 OR r.part <> ?6)"
 	args := []any{p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n}
-	if findsDefect(*m.judged) {
+	if m.judged.CallsDefect() {
 		query += defectFound
 	}
 	rows, err := q.QueryContext(t.ctx, query+" LIMIT 1", args...)
@@ -59,10 +57,8 @@ func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, err
 	if of.judged || m.judged.Source != inspection.SourceModel {
 		return asCopy, nil
 	}
-	k := m.frame.Key
-	counted, err := t.readLoaded("results r WHERE r.n IN (SELECT r.n "+sameImage+" AND r.view = ?5) AND r.duplicate = 0",
-		m.frame.Serial, k.Line, k.Station, m.xxh128, m.frame.View)
-	if err != nil || len(counted) != 1 || !counted[0].Unjudged() {
+	counted, err := readCounted(t.ctx, t, m.frame, m.xxh128)
+	if err != nil || resendOf(counted) != inspection.ResentUnjudged {
 		return asCopy, err
 	}
 	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", counted[0].part)
@@ -70,6 +66,43 @@ func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, err
 		return asCopy, err
 	}
 	return placement{part: p, others: others, replaces: counted[0]}, nil
+}
+
+// readCounted returns the frames of f's serial and view that have an image and are no copies.
+func readCounted(ctx context.Context, q querier, f *inspection.Frame, xxh128 string) ([]*row, error) {
+	counted, err := readResults(ctx, q, "SELECT "+resultColumns+" FROM results r WHERE r.n IN (SELECT r.n "+sameImage+
+		" AND r.view = ?5) AND r.duplicate = 0", f.Serial, f.Key.Line, f.Key.Station, xxh128, f.View)
+	if err != nil {
+		return nil, err
+	}
+	return counted, loadEvidence(ctx, q, counted, withoutHeatmapPNG)
+}
+
+func resendOf(counted []*row) inspection.Resend {
+	switch {
+	case len(counted) == 1 && counted[0].Unjudged():
+		return inspection.ResentUnjudged
+	case slices.ContainsFunc(counted, func(r *row) bool { return !r.Frozen() }):
+		return inspection.ResentJudged
+	}
+	return inspection.NotResent
+}
+
+// Resend reports whether the record has an image for f's part and view. It is NotResent where the serial names no
+// single part, and where the record cannot be read.
+func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend {
+	if inspection.IsNoRead(f.Serial, s.cfg.NoRead) || s.w.hasCarriers(f.Key) {
+		return inspection.NotResent
+	}
+	var counted []*row
+	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+		counted, err = readCounted(ctx, q, f, xxh128)
+		return err
+	})
+	if err != nil {
+		return inspection.NotResent
+	}
+	return resendOf(counted)
 }
 
 // discount turns a frame of p into a copy, which counts for nothing and needs no review.
@@ -93,7 +126,7 @@ func (t *tx) copyCounts(r *row) (bool, error) {
 		return false, nil
 	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
 		return true, nil
-	case r.part == 0 || !slices.ContainsFunc(r.Judgements, findsDefect):
+	case r.part == 0 || !slices.ContainsFunc(r.Judgements, inspection.Judgement.CallsDefect):
 		return false, nil
 	}
 	known, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n "+sameImage+" AND r.n <> ?5"+defectFound+" LIMIT 1",

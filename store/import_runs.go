@@ -128,7 +128,7 @@ func (t *tx) mergeRun(p *partRow, run sourceRun, ours []*row) error {
 		if !duplicate {
 			p.cover(r.Received)
 			p.Add(inspection.PartSpec{Views: run.part.Asked}, r.Frame.View, r.Effective.Verdict)
-			p.CountFindings(r.Frame.View, inspection.FrameState{}, r.State(), t.w.timeline.now())
+			p.CountFindings(&r.Frame, inspection.FrameState{}, r.State(), t.w.timeline.now())
 			p.Order.Latest = max(p.Order.Latest, t.w.timeline.now())
 			p.Order.AddSource(importedSource(&r.Frame))
 		}

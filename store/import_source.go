@@ -196,5 +196,7 @@ func (src *source) order(ctx context.Context, run *sourceRun) error {
 
 // importedSource describes a frame that may have been taken at any time. No frame that is recorded here has its host.
 func importedSource(f *inspection.Frame) inspection.RunSource {
-	return inspection.RunSource{View: f.View, Camera: f.Key.Camera + "@(import)", Session: f.Key.Session, Seq: f.Key.Seq}
+	return inspection.RunSource{
+		View: f.View, Recipe: f.Recipe, Camera: f.Key.Camera + "@(import)", Session: f.Key.Session, Seq: f.Key.Seq,
+	}
 }

@@ -54,7 +54,7 @@ func (s *Store) interlockRun(ctx context.Context, line, station, name string, re
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)
 	}
-	return p.Part, nil
+	return p.export(), nil
 }
 
 // DiskReserve is the free space, in bytes, that a commit needs: the write-ahead log grows by pages.
@@ -126,6 +126,9 @@ func (s *Store) readRun(ctx context.Context, q querier, line, station, serial, t
 		p.ClockSet, err = clockSetSince(ctx, q, p.n)
 		return err
 	}, func(q querier) error {
+		if p.Carrier && terms != latestRun { // the next request is for another part
+			return nil
+		}
 		return doubtRequested(ctx, q, &p.Part)
 	}, func(q querier) error { return holdImported(ctx, q, &p.Part) }, func(q querier) error { return p.readResults(ctx, q) })
 }

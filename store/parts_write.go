@@ -134,7 +134,7 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state i
 	}
 	p.cover(at)
 	p.Add(m.spec, f.View, state.Verdict)
-	p.CountFindings(f.View, inspection.FrameState{}, state, m.at.Received)
+	p.CountFindings(f, inspection.FrameState{}, state, m.at.Received)
 	if to.replaces == nil { // an image that was sent again is as old as it was
 		p.observe(m, state.Verdict)
 	}
@@ -179,7 +179,7 @@ func (t *tx) recount(r *row, was inspection.FrameState, revision uint64) error {
 		return t.changePart(r.part, revision, func(p *partRow) {
 			p.cover(r.Received)
 			p.Add(inspection.PartSpec{}, view, is.Verdict)
-			p.CountFindings(view, inspection.FrameState{}, is, t.w.timeline.now())
+			p.CountFindings(&r.Frame, inspection.FrameState{}, is, t.w.timeline.now())
 		})
 	}
 	if r.part == 0 || r.duplicate || was == is {
@@ -187,7 +187,7 @@ func (t *tx) recount(r *row, was inspection.FrameState, revision uint64) error {
 	}
 	return t.changePart(r.part, revision, func(p *partRow) {
 		p.Change(view, was.Verdict, view, is.Verdict)
-		p.CountFindings(view, was, is, t.w.timeline.now())
+		p.CountFindings(&r.Frame, was, is, t.w.timeline.now())
 	})
 }
 
@@ -212,8 +212,8 @@ func (t *tx) assignPart(r *row, m member) error {
 	if r.part != 0 {
 		return t.changePart(r.part, revision, func(p *partRow) {
 			p.Change(r.Frame.View, state.Verdict, m.frame.View, state.Verdict)
-			p.CountFindings(r.Frame.View, state, inspection.FrameState{}, m.at.Received)
-			p.CountFindings(m.frame.View, inspection.FrameState{}, state, m.at.Received)
+			p.CountFindings(&r.Frame, state, inspection.FrameState{}, m.at.Received)
+			p.CountFindings(m.frame, inspection.FrameState{}, state, m.at.Received)
 			p.observe(m, state.Verdict)
 		})
 	}

@@ -91,6 +91,40 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 			s.run("bottom", good)
 			s.want(true, "both sides are good")
 		},
+		"one camera sees both sides, each under its recipe": func(s *station) {
+			side := func(recipe string, v inspection.Verdict) {
+				im := s.take("", v)
+				im.view = "cam"
+				im.recipe = recipe
+				s.send(im, byAge)
+			}
+			side("top", good)
+			side("bottom", bad)
+			s.repair()
+			side("top", good)
+			s.refuses(`view cam with recipe "bottom"`)
+			side("bottom", good)
+			s.want(true, "the repaired side is good")
+		},
+		"a frozen camera shows another part's defect": func(s *station) {
+			im := s.take("", bad)
+			im.frozen = true
+			s.send(im, byAge)
+			s.refuses("measure it again")
+			s.run("", good)
+			s.want(true, "the part itself was never seen with a defect")
+		},
+		"the serial is bound later, and the run id comes again": func(s *station) {
+			for _, verdict := range []inspection.Verdict{bad, good} {
+				s.wait(time.Minute)
+				im := s.take("1", verdict)
+				im.serial = ""
+				_, err := s.store.SetSerial(background, s.send(im, byAge), "A")
+				s.must(err)
+				s.want(verdict == good, "the repair lies between the runs")
+				s.repair()
+			}
+		},
 		"five FAILs and one good image": func(s *station) {
 			for range 5 {
 				s.run("", bad)
@@ -290,6 +324,20 @@ func TestEachRunOfACarrierIsANewPart(t *testing.T) {
 		s.wantQueue(3)
 		if got := s.yield(); got.FirstRuns != 5 || got.FirstPass != 2 {
 			s.t.Errorf("got %+v, want 2 of 5 first runs", got)
+		}
+
+		s.wait(time.Minute)
+		im := s.measure("6", good)
+		im.run = "7"
+		im.verdict = notJudged
+		im.frozen = true
+		s.wait(time.Minute)
+		s.upload(im, undated)
+		s.want(false, "the camera is frozen, and the carrier has a new part")
+		earlier, err := s.store.NamedRun(background, "L1", "S1", "6")
+		s.must(err)
+		if got := inspection.MayPass(&earlier, inspection.InterlockTerms{}); !got.Yes {
+			s.t.Errorf("the part before, on its way to the gate: %s", got.Why)
 		}
 	})
 }

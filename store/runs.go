@@ -103,6 +103,11 @@ func (m member) timeout() time.Duration {
 	return cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
 }
 
+// hasCarriers reports whether the serials at a frame's station are those of reusable carriers.
+func (w *writer) hasCarriers(k inspection.FrameKey) bool {
+	return len(w.carriers) > 0 && slices.Contains(w.carriers, k.Line+"/"+k.Station)
+}
+
 func (t *tx) newRun(m member) *partRow {
 	f, at := m.frame, time.UnixMicro(m.received).UTC()
 	serial, wait := f.Serial, m.timeout()
@@ -112,7 +117,7 @@ func (t *tx) newRun(m member) *partRow {
 	return &partRow{earliest: at, deadline: m.at.Received.Add(wait), Part: inspection.Part{
 		Line: f.Key.Line, Station: f.Key.Station, Serial: serial, RunID: f.RunID, Run: 1, First: at, Until: at.Add(wait),
 		Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
-		Carrier: slices.Contains(t.w.carriers, f.Key.Line+"/"+f.Key.Station),
+		Carrier: t.w.hasCarriers(f.Key),
 	}}
 }
 

@@ -37,6 +37,8 @@ type station struct {
 // image is an image as it was truly taken.
 type image struct {
 	serial, run, view, session, host string
+	recipe                           string // empty: that of storetest.Entry
+	frozen                           bool
 	verdict                          inspection.Verdict
 	seq, pixels                      uint64
 	taken, capturedAt                time.Time
@@ -118,6 +120,11 @@ func (s *station) send(im image, how dated) inspection.ResultID {
 	}
 	f := e.Frame
 	f.Key, f.Serial, f.RunID, f.View, f.CapturedAt = e.Key, im.serial, im.run, im.view, time.Time{}
+	f.Recipe = cmp.Or(im.recipe, f.Recipe)
+	if im.frozen {
+		e.Judgement.Source = inspection.SourceRule
+		e.Judgement.Facts.Repeated = true
+	}
 	if how == byAge {
 		f.Age = time.Since(im.taken)
 	}

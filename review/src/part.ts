@@ -21,10 +21,10 @@ function effort(finding: StandingFinding): number {
 
 /** The state of a frame's part, from the runs of its serial at its station. Undefined if no run decides about it. */
 export function partState(resultId: string, runs: Part[]): PartState | undefined {
-  const deciding = runs.find(run => !run.replaced)
   const own = runs.find(run => run.views.some(view => view.resultIds.includes(resultId)))
-  // Each run of a reusable carrier is another part, and has the run number 1.
-  if (!deciding || (own?.replaced && own.run === deciding.run)) return
+  const deciding = runs.find(run => !run.replaced)
+  // Each run of a reusable carrier is another part, and a repair would reach the last one.
+  if (!deciding || (deciding.carrier && own !== deciding)) return
   const others = deciding.standing.flatMap(finding => {
     const views = runs.find(run => run.id === finding.partId)?.views
     const frames = views?.find(view => view.view === finding.view)?.resultIds ?? []

@@ -45,6 +45,7 @@ export interface Part {
   id: string
   run: number
   replaced: boolean
+  carrier?: boolean
   views: { view: string; resultIds: string[] }[]
   standing: StandingFinding[]
   repairs: Repair[]

@@ -34,5 +34,5 @@ test.each([
 })
 
 test("an earlier part on a carrier is not offered the repair of the carrier's last part", () => {
-  expect(partState('top 1', [run(2, { run: 1, standing: [called] }), run(1, { replaced: true })])).toBeUndefined()
+  expect(partState('top 1', [run(2, { carrier: true, standing: [called] }), run(1, { carrier: true })])).toBeUndefined()
 })

@@ -127,7 +127,9 @@ type Part struct {
 	// The serial's last repairs at this station, up to the next run; the oldest first.
 	Repairs []*Repair `protobuf:"bytes,27,rep,name=repairs,proto3" json:"repairs,omitempty"`
 	// It cleared a called defect without a repair; see the setting parts.max_retests.
-	Retested      bool `protobuf:"varint,28,opt,name=retested,proto3" json:"retested,omitempty"`
+	Retested bool `protobuf:"varint,28,opt,name=retested,proto3" json:"retested,omitempty"`
+	// The serial is that of a reusable carrier, so each of its runs is another part; see parts.carrier_stations.
+	Carrier       bool `protobuf:"varint,29,opt,name=carrier,proto3" json:"carrier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -347,6 +349,13 @@ func (x *Part) GetRepairs() []*Repair {
 func (x *Part) GetRetested() bool {
 	if x != nil {
 		return x.Retested
+	}
+	return false
+}
+
+func (x *Part) GetCarrier() bool {
+	if x != nil {
+		return x.Carrier
 	}
 	return false
 }
@@ -2080,7 +2089,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf0\x06\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\a\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2110,7 +2119,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x0fserial_in_doubt\x18\x19 \x01(\bR\rserialInDoubt\x125\n" +
 	"\bstanding\x18\x1a \x03(\v2\x19.assay.v1.StandingFindingR\bstanding\x12*\n" +
 	"\arepairs\x18\x1b \x03(\v2\x10.assay.v1.RepairR\arepairs\x12\x1a\n" +
-	"\bretested\x18\x1c \x01(\bR\bretestedJ\x04\b\x17\x10\x18R\x04node\"\xc4\x01\n" +
+	"\bretested\x18\x1c \x01(\bR\bretested\x12\x18\n" +
+	"\acarrier\x18\x1d \x01(\bR\acarrierJ\x04\b\x17\x10\x18R\x04node\"\xc4\x01\n" +
 	"\x0fStandingFinding\x12\x17\n" +
 	"\apart_id\x18\x01 \x01(\tR\x06partId\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
