@@ -53,8 +53,13 @@ func TestTeachLeavesOutGroupsThatVouchForEachOther(t *testing.T) {
 		strings.Contains(out, "will PASS") || strings.Contains(out, "same part") {
 		t.Errorf("teach says %q, want the 5 shots left out and called, and 10 different parts learned", out)
 	}
-	if out = teachIn(t, home, "--add", empty); strings.Count(out, "shot-") != 3 || !strings.Contains(out, "with 13 good") {
+	out = teachIn(t, home, "--add", empty)
+	warning, named, _ := strings.Cut(out, "These differ most")
+	if strings.Count(named, "shot-") != 3 || !strings.Contains(out, "with 13 good") {
 		t.Errorf("teach --add says %q, want the 3 shots learned, and named", out)
+	}
+	if !strings.Contains(warning, "below min_contrast") {
+		t.Errorf("teach --add says %q, want a warning that the recipe's limits refuse the shots", out)
 	}
 }
 
