@@ -313,7 +313,9 @@ func (l *ledger) answered(q *question, a *assayv1.MayPassResponse, now time.Time
 func (l *ledger) refused(q *question, a *assayv1.MayPassResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetWhy()
-	if id > 0 && id <= len(p.runs) && !p.runs[id-1].good && a.GetPart().GetVerdict() == assayv1.Verdict_VERDICT_FAIL {
+	// The verdict does not say so: it may be inherited, while the run's own defect still waits in a journal.
+	own := func(f *assayv1.StandingFinding) bool { return f.GetPartId() == a.GetPart().GetId() }
+	if slices.ContainsFunc(a.GetPart().GetStanding(), own) {
 		p.shown = max(p.shown, id)
 	}
 	if a.GetRefusal() == "" || q.last != p.last() || p.since.IsZero() || slices.Contains(l.bench, p) {
