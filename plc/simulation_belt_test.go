@@ -29,6 +29,8 @@ const (
 	faultReach = 3
 	// returnAfter is how many cycles a part needs to reach a person, or the station again.
 	returnAfter = 4
+	// longestArmed is for how many cycles a request may stay armed; see newBelt.
+	longestArmed = 3
 )
 
 // outcome is what the oracle found.
@@ -155,6 +157,9 @@ func (b *belt) detectable(v *visit, at int) bool {
 	switch v.Mishap { // all others may come at any time
 	case noWait:
 		return !b.Files
+	case falseTrigger: // after a missed trigger, the request that is still armed cannot tell a file from its own
+		missed := func(earlier *visit) bool { return earlier.images < len(earlier.sides) }
+		return !b.Files || !slices.ContainsFunc(b.visits[max(0, at-longestArmed):], missed)
 	case earlyRequest: // a trigger under the next request is a false trigger for that part
 		return !b.Sensor
 	case noRequest, staleNumber, staleSerial: // the node must know the part that this one is taken for
