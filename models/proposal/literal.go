@@ -129,7 +129,8 @@ func (l *scanner) text() (string, bool) {
 			return b.String(), true
 		}
 		r, _, tail, err := strconv.UnquoteChar(l.rest, 0)
-		if r == utf8.RuneError {
+		// U+FFFD is also a valid character: only a decoding of one byte means invalid UTF-8.
+		if r == utf8.RuneError && len(l.rest)-len(tail) == 1 {
 			return "", false
 		}
 		if after, escaped := strings.CutPrefix(l.rest, `\`+"'"); escaped {

@@ -20,6 +20,7 @@ func TestNames(t *testing.T) {
 		{"['a', 'b', ]", []string{"a", "b"}},
 		{` [ "a" ,'b\'c' ] `, []string{"a", "b'c"}},
 		{`['\u00e9', '划痕', 'a\\b']`, []string{"é", "划痕", `a\b`}},
+		{"['\ufffd']", []string{"\ufffd"}},
 		{"{}", nil}, {"[]", nil}, {"", nil}, {"a, b", nil}, {"{0: 'a', 2: 'b'}", nil}, {"{0: 'a', 0: 'b'}", nil}, {"{0 'a'}", nil},
 		{"['a' 'b']", nil}, {"['a'", nil}, {"['a", nil}, {"{0: a}", nil}, {"['a'] x", nil}, {`['\q']`, nil}, {"{-1: 'a'}", nil}, {"[,'a']", nil}, {"['\xff']", nil}, {"['a', 'b' 'c']", nil},
 	} {

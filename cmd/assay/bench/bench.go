@@ -113,17 +113,20 @@ func loadShots(ctx context.Context, src camera.Source, n int) ([]camera.Shot, er
 	return shots, nil
 }
 
-// memorySource yields shots in a loop until its time is over.
+// memorySource yields shots in a loop for a time. The time starts with the first shot, not with connecting.
 type memorySource struct {
-	shots []camera.Shot
-	next  int
-	until time.Time
+	shots  []camera.Shot
+	next   int
+	length time.Duration
+	until  time.Time
 }
 
 func (m *memorySource) Close() error { return nil }
 
 func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
-	if time.Now().After(m.until) {
+	if m.until.IsZero() {
+		m.until = time.Now().Add(m.length)
+	} else if time.Now().After(m.until) {
 		return camera.Shot{}, io.EOF
 	}
 	shot := m.shots[m.next%len(m.shots)]
@@ -141,7 +144,6 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 	var mu sync.Mutex
 	bar := cli.Progress(-1, "bench")
 	group, ctx := errgroup.WithContext(ctx)
-	until := time.Now().Add(length)
 	for i := range streams {
 		each := cam
 		each.Camera = fmt.Sprintf("%s-%d", cam.Camera, i+1)
@@ -151,7 +153,7 @@ func (a *app) bench(ctx context.Context, cam cli.CameraFlags, shots []camera.Sho
 				return err
 			}
 			// Streams begin at different images, so that no two send the same one at the same time.
-			var src camera.Source = &memorySource{shots: shots, next: i * len(shots) / streams, until: until}
+			var src camera.Source = &memorySource{shots: shots, next: i * len(shots) / streams, length: length}
 			if rate > 0 {
 				if src, err = camera.NewPaced(src, rate/float64(streams)); err != nil {
 					return err
